@@ -7,7 +7,8 @@
 
 use core::time::Duration;
 
-use crate::state::{State, Totem};
+use crate::phase::State;
+use crate::state::Totem;
 use crate::time::Instant;
 
 /// Timeouts are the time since the ring was last stable divided by this, if that exceeds their normal value.
@@ -51,7 +52,7 @@ impl Totem {
     /// Returns `usual`, or a longer timeout of at most `longest` if the ring has been unstable for a long time.
     pub(crate) fn with_backoff(&self, usual: Duration, longest: Duration) -> Duration {
         let unrest = &self.backoff;
-        if self.state == State::Operational && unrest.is_over(self.now) {
+        if self.state() == State::Operational && unrest.is_over(self.now) {
             return usual;
         }
         let until = unrest.formed_at.unwrap_or(self.now);

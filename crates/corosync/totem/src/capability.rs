@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::NodeId;
 
 use crate::detection::JOINS_MISSED_MIN;
-use crate::pack::write_group_header;
 use crate::state::Totem;
+use crate::visit::Window;
 use crate::wire::{CommitToken, Join};
 
 /// Group of the announcements. Earlier releases used `relevo` and `relevo2` with the marks 0x52 and 0x53, and declare their
@@ -61,17 +61,13 @@ pub(crate) fn announcement(longest_stall: Duration) -> [u8; 5] {
 
 impl Totem {
     /// Announces this node; every member does so again on each new ring.
-    pub(crate) fn announce_capability(&mut self) {
-        let all_stayed =
-            self.nodes.trans == self.nodes.new_memb && self.nodes.new_memb.is_subset(&self.peers.known);
-        let known = if all_stayed { self.nodes.new_memb.clone() } else { BTreeSet::new() };
+    pub(crate) fn announce_capability(&mut self, companions: &BTreeSet<NodeId>) {
+        let all_stayed = *companions == self.installed.members && companions.is_subset(&self.peers.known);
+        let known = if all_stayed { companions.clone() } else { BTreeSet::new() };
         let marked = core::mem::take(&mut self.peers.marked);
         self.peers = PeerCapabilities { known, marked, ..PeerCapabilities::default() };
         if self.config.announce {
-            let queue = &mut self.queue_trans;
-            let mut head = Vec::new();
-            write_group_header(&mut head, GROUP);
-            self.packer.add(&head, &[&announcement(self.stalls.own)], |body| queue.push_back(body));
+            self.outbox.push_unchecked(GROUP, &announcement(self.stalls.own));
             self.stalls.announced = self.stalls.own;
         }
     }
@@ -98,7 +94,7 @@ impl Totem {
     /// A member that comes from another ring may have been restarted with upstream's Corosync, and only the representative is
     /// sure to have seen its join. Taking it for a peer would stall the synchronisation of services for good.
     pub(crate) fn forget_outdated_marks(&mut self, token: &CommitToken) {
-        for (id, entry) in token.members.iter().filter(|(_, entry)| entry.ring != self.old_ring) {
+        for (id, entry) in token.members.iter().filter(|(_, entry)| entry.ring != self.installed.id) {
             if self.peers.marked_at.get(id).is_none_or(|seq| *seq < entry.ring.seq) {
                 self.peers.marked.remove(id);
                 self.peers.known.remove(id);
@@ -117,10 +113,10 @@ impl Totem {
             self.stalls.of_members.insert(node, stall);
         }
         self.peers.announced.insert(node);
-        let complete = self.config.announce && self.nodes.memb.is_subset(&self.peers.announced);
+        let complete = self.config.announce && self.installed.members.is_subset(&self.peers.announced);
         if complete && !self.peers.complete {
             self.peers.complete = true;
-            self.peers.known = self.nodes.memb.clone();
+            self.peers.known = self.installed.members.clone();
         }
     }
 
@@ -130,23 +126,23 @@ impl Totem {
         self.peers.complete
     }
 
-    /// The maximum number of messages in flight, and per token visit.
-    pub(crate) fn window(&self) -> (u32, u32) {
+    /// The limits of flow control that are in force.
+    pub(crate) fn window(&self) -> Window {
         let config = &self.config;
         if !self.peers.complete || !config.widen_window {
-            return (config.window_size, config.max_messages);
+            return Window {
+                rotation_packets: config.window_size,
+                visit_packets: config.max_messages,
+                visit_bytes: usize::MAX,
+            };
         }
-        let wide = u32::try_from(WINDOW_BYTES / config.net_mtu.max(1)).unwrap_or(u32::MAX);
-        (config.window_size.max(wide), config.max_messages.max(wide / VISIT_SHARE))
-    }
 
-    /// The byte limit of one token visit. With 64 KB packets, a packet limit alone would let a busy node make all others
-    /// wait for a megabyte.
-    pub(crate) fn visit_bytes(&self) -> usize {
-        if self.peers.complete && self.config.widen_window {
-            self.config.relevo_visit_bytes
-        } else {
-            usize::MAX
+        let wide = u32::try_from(WINDOW_BYTES / config.net_mtu.max(1)).unwrap_or(u32::MAX);
+        Window {
+            rotation_packets: config.window_size.max(wide),
+            visit_packets: config.max_messages.max(wide / VISIT_SHARE),
+            // With 64 KB packets, a packet limit alone would let a busy node make all others wait for a megabyte.
+            visit_bytes: config.relevo_visit_bytes.saturating_mul(2),
         }
     }
 
@@ -168,7 +164,7 @@ impl Totem {
 
     /// Shortest pause between two joins.
     pub(crate) fn join_pause(&self) -> Duration {
-        JOIN_INTERVAL_PER_NODE * u32::try_from(self.nodes.proc.len()).unwrap_or(u32::MAX)
+        JOIN_INTERVAL_PER_NODE * u32::try_from(self.proposal.candidates.len()).unwrap_or(u32::MAX)
     }
 
     /// Pause between two joins.
@@ -186,7 +182,7 @@ impl Totem {
     /// True if no member or candidate is an upstream Corosync node.
     #[must_use]
     pub fn has_only_relevo_peers(&self) -> bool {
-        self.are_relevo_peers(&self.nodes.proc)
+        self.are_relevo_peers(&self.proposal.candidates)
     }
 
     pub(crate) fn are_relevo_peers(&self, nodes: &BTreeSet<NodeId>) -> bool {

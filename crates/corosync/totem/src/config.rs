@@ -214,8 +214,8 @@ pub struct Config {
     pub max_messages: u32,
     /// `window_size` and `max_messages` are not configured, so they may grow among Relevo peers.
     pub widen_window: bool,
-    /// Among Relevo peers: bytes after which one visit of the token sends no further packet, if `widen_window` is set. More
-    /// makes the ring faster and each message wait longer.
+    /// Among Relevo peers: the bytes to queue for one visit of the token, if `widen_window` is set. A visit ends after twice
+    /// as many. More makes the ring faster and each message wait longer.
     pub relevo_visit_bytes: usize,
     /// Pack the next message into the packet that holds the end of a large message. Upstream sends that packet as it is;
     /// every receiver understands both forms.

@@ -10,7 +10,9 @@ use std::collections::BTreeMap;
 use base::NodeId;
 
 use crate::event::Level;
-use crate::state::{State, Totem};
+use crate::phase::State;
+use crate::proposal::Nodes;
+use crate::state::Totem;
 use crate::time::Instant;
 use crate::timer::Timer;
 
@@ -21,6 +23,11 @@ const HEARTBEATS: u32 = 2;
 /// Average time between two heartbeat packets in the whole ring. Every node sends to every other one, so without this limit
 /// a large ring on overloaded hosts would delay its token further.
 const HEARTBEAT_PAUSE: Duration = Duration::from_millis(1);
+
+/// A minority passes its verdict earlier by this fraction of the confirmation time.
+const LEAD_SHARE: u32 = 4;
+/// The most that this may take from the full timeouts.
+const LEAD_MAX: Duration = Duration::from_millis(125);
 
 /// The token timeout that `relevo vip add --fast` sets.
 const FAST_TOKEN: Duration = Duration::from_millis(150);
@@ -86,7 +93,8 @@ impl Totem {
             TimeoutSource::Short => "fencing is disabled and only virtual IPs can move",
             TimeoutSource::Configured | TimeoutSource::Default => "the default",
         };
-        self.note(Level::Notice, format!("Token timeout is now {} ms ({reason})", after.token.as_millis()));
+        self.output
+            .note(Level::Notice, format!("Token timeout is now {} ms ({reason})", after.token.as_millis()));
         if after.source != TimeoutSource::Short {
             self.extend_token_timer();
         }
@@ -107,7 +115,7 @@ impl Totem {
     /// Applies a longer token timeout to the wait that is already under way.
     pub(crate) fn extend_token_timer(&mut self) {
         let deadline = self.last_token_at.after(self.token_timeout());
-        if self.state == State::Operational
+        if self.state() == State::Operational
             && self.timers.deadline(Timer::Token).is_some_and(|at| at < deadline)
         {
             self.timers.start(Timer::Token, deadline, Duration::ZERO);
@@ -148,7 +156,7 @@ impl Totem {
 
     /// Records a packet from a node that is a member or a candidate.
     pub(crate) fn note_heard(&mut self, node: NodeId) {
-        if self.nodes.proc.contains(&node) {
+        if self.proposal.candidates.contains(&node) {
             self.detector.heard.insert(node, self.now);
         }
     }
@@ -165,12 +173,12 @@ impl Totem {
         self.update_consensus_timer();
     }
 
-    /// Begins an attempt to reach consensus. `had_token`: the ring was operational until the last token visit.
-    pub(crate) fn begin_consensus_round(&mut self, had_token: bool) {
+    /// Begins an attempt to reach consensus. The last token visit has shown that `token_holders` were alive.
+    pub(crate) fn begin_consensus_round(&mut self, token_holders: &Nodes) {
         let heard = &mut self.detector.heard;
-        heard.retain(|node, _| self.nodes.proc.contains(node));
-        for node in &self.nodes.proc {
-            if had_token && self.nodes.new_memb.contains(node) {
+        heard.retain(|node, _| self.proposal.candidates.contains(node));
+        for node in &self.proposal.candidates {
+            if token_holders.contains(node) {
                 let at = heard.entry(*node).or_insert(self.last_token_at);
                 *at = self.last_token_at.max(*at);
             } else {
@@ -193,11 +201,28 @@ impl Totem {
         if self.takes_shortcuts() { self.early_verdict_at() } else { self.full_verdict_at() }
     }
 
+    /// Whether the verdict is due. A node on the losing side of a partition passes it early, so that it learns of its lost
+    /// quorum before the majority takes over its resources.
+    pub(crate) fn has_waited_enough(&self) -> bool {
+        let remaining = self.verdict_at().since(self.now);
+        // A ring of two has no majority that could continue without this node.
+        let size = self.installed.members.len();
+        if size <= 2 || !self.has_only_relevo_peers() {
+            return remaining.is_zero();
+        }
+
+        let is_outvoted = 2 * self.departures.accusers.len() > size;
+        let is_minority =
+            self.phase.round().is_some_and(|round| round.supporters.len() < self.undecided().count());
+        let lead = if is_minority { self.confirmation_time() / LEAD_SHARE } else { Duration::ZERO };
+        let lead = if self.takes_shortcuts() { lead } else { lead.min(LEAD_MAX) };
+        is_outvoted || remaining <= lead
+    }
+
     /// The candidates that have not agreed, and when each was last heard.
     fn pending(&self) -> impl Iterator<Item = (NodeId, Instant)> {
-        let ids =
-            self.nodes.proc.difference(&self.nodes.failed).filter(|id| !self.nodes.consensus.contains(id));
-        ids.map(|id| (*id, self.detector.heard.get(id).copied().unwrap_or(self.detector.round_began)))
+        self.undecided()
+            .map(|id| (id, self.detector.heard.get(&id).copied().unwrap_or(self.detector.round_began)))
     }
 
     fn full_verdict_at(&self) -> Instant {
@@ -210,7 +235,8 @@ impl Totem {
         }
 
         // A round also begins when a node joins or the commit token is late. A silent member still gets both timeouts.
-        let silent = self.pending().filter(|(id, heard)| *heard < began && self.nodes.memb.contains(id));
+        let silent =
+            self.pending().filter(|(id, heard)| *heard < began && self.installed.members.contains(id));
         silent.map(|(_, heard)| heard.after(timing.token + timing.consensus)).fold(verdict, Instant::max)
     }
 
@@ -229,7 +255,7 @@ impl Totem {
 
     /// Starts the wait for the next token, after which heartbeats begin.
     pub(crate) fn start_heartbeat_timer(&mut self) {
-        if self.has_only_relevo_peers() && self.nodes.proc.len() > 1 {
+        if self.has_only_relevo_peers() && self.proposal.candidates.len() > 1 {
             self.timers.start(Timer::Heartbeat, self.now, self.heartbeat_interval());
         }
     }
@@ -237,7 +263,7 @@ impl Totem {
     /// The token is late: tells the other members that this node is alive. Members of the same ring otherwise ignore a
     /// merge-detect message.
     pub(crate) fn heartbeat_due(&mut self) {
-        if matches!(self.state, State::Operational | State::Recovery) {
+        if matches!(self.state(), State::Operational | State::Recovery) {
             self.announce_ring();
             self.timers.start(Timer::Heartbeat, self.now, self.heartbeat_interval());
         }
@@ -245,7 +271,7 @@ impl Totem {
 
     fn heartbeat_interval(&self) -> Duration {
         let timing = &self.config.timing;
-        let nodes = u32::try_from(self.nodes.proc.len()).unwrap_or(u32::MAX);
+        let nodes = u32::try_from(self.proposal.candidates.len()).unwrap_or(u32::MAX);
         let paced = HEARTBEAT_PAUSE.saturating_mul(nodes.saturating_mul(nodes));
         // A token that is merely being held is not late.
         (timing.short_consensus / HEARTBEATS).max(paced).max(timing.short_hold * 2)

@@ -6,6 +6,7 @@ use base::NodeId;
 use bytes::Bytes;
 
 use crate::RingId;
+use crate::visit::Visit;
 use crate::wire::ByteOrder;
 
 /// Where a packet goes.
@@ -126,4 +127,18 @@ pub struct Stats {
     /// Moving average over about the last hundred token visits.
     pub mean_token_interval: Duration,
     pub mean_backlog: u32,
+}
+
+impl Stats {
+    /// `interval` is the time since the previous visit.
+    pub(crate) fn count_visit(&mut self, visit: &Visit, interval: Duration) {
+        self.mcast_tx += u64::from(visit.added);
+        self.mcast_retx += u64::from(visit.repeated);
+        self.mean_token_interval = if self.mean_token_interval.is_zero() {
+            interval
+        } else {
+            (self.mean_token_interval * 99 + interval) / 100
+        };
+        self.mean_backlog = self.mean_backlog.saturating_mul(99).saturating_add(visit.backlog) / 100;
+    }
 }

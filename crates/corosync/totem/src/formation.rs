@@ -3,8 +3,8 @@
 
 use core::time::Duration;
 
-use crate::capability::JOIN_MARK;
-use crate::state::{State, Totem};
+use crate::phase::State;
+use crate::state::Totem;
 use crate::timer::Timer;
 use crate::wire::Join;
 
@@ -22,9 +22,10 @@ impl Totem {
     /// Batches joins while other nodes are starting, each of which will announce itself. Returns true if the next join is
     /// deferred. Otherwise each of sixteen nodes would notify fifteen others of every arrival.
     pub(crate) fn awaits_callers(&mut self) -> bool {
-        let is_waiting =
-            self.nodes.memb.is_empty() && self.nodes.proc.len() > 1 && self.has_only_relevo_peers();
-        if !is_waiting || self.config.known_nodes.is_subset(&self.nodes.proc) {
+        let is_waiting = self.installed.members.is_empty()
+            && self.proposal.candidates.len() > 1
+            && self.has_only_relevo_peers();
+        if !is_waiting || self.config.known_nodes.is_subset(&self.proposal.candidates) {
             return false;
         }
         let pause = self.assembly_wait() / CALL_SHARE;
@@ -42,13 +43,13 @@ impl Totem {
     /// that are still starting.
     pub(crate) fn awaits_more(&mut self) -> bool {
         let known = &self.config.known_nodes;
-        let is_first_ring = self.nodes.memb.is_empty();
-        if !is_first_ring || !self.has_only_relevo_peers() || known.is_subset(&self.nodes.proc) {
+        let is_first_ring = self.installed.members.is_empty();
+        if !is_first_ring || !self.has_only_relevo_peers() || known.is_subset(&self.proposal.candidates) {
             return false;
         }
+        let last_arrival = self.phase.round().map_or(self.now, |round| round.began_at);
         let assembly_wait = self.assembly_wait();
-        let end =
-            self.last_arrival.after(assembly_wait).min(self.started_at.after(assembly_wait * ASSEMBLY_MAX));
+        let end = last_arrival.after(assembly_wait).min(self.started_at.after(assembly_wait * ASSEMBLY_MAX));
         if end <= self.now {
             return false;
         }
@@ -56,49 +57,28 @@ impl Totem {
         true
     }
 
-    /// Records a Relevo peer whose join arrives while a ring is being formed: it is not in that ring, and may not retry for
-    /// a long time.
-    pub(crate) fn note_caller(&mut self, mark: u8, join: &Join) {
-        let is_forming = matches!(self.state, State::Commit | State::Recovery);
-        let is_new = !self.nodes.new_memb.contains(&join.system_from);
-        if self.config.announce && is_forming && is_new && mark == JOIN_MARK && join.failed.is_empty() {
-            self.nodes.callers.insert(join.system_from);
-        }
-    }
-
     /// True if a Relevo member learned of another node, or declared one failed, before our commit token reached it. It will
     /// reject the token, and all nodes would wait for the token timeout. Meanwhile the other members could form a ring
     /// without this node and start resources that still run here. Older joins carry no new information.
     pub(crate) fn is_overtaken(&self, join: &Join) -> bool {
         let from = join.system_from;
-        let is_asked = self.state == State::Commit
+        let is_asked = self.state() == State::Commit
             && self.config.announce
-            && self.nodes.new_memb.contains(&from)
+            && self.ring_members().contains(&from)
             && self.is_marked(from);
-        let names_more = join.failed.is_empty() && !join.proc.iter().all(|id| self.nodes.proc.contains(id));
-        let accuses_more = self.nodes.memb.contains(&from)
-            && join.ring_seq >= self.old_ring.seq
-            && !join.failed.iter().all(|id| self.nodes.failed.contains(id));
+        let names_more =
+            join.failed.is_empty() && !join.proc.iter().all(|id| self.proposal.candidates.contains(id));
+        let accuses_more = self.installed.members.contains(&from)
+            && join.ring_seq >= self.installed.id.seq
+            && !join.failed.iter().all(|id| self.proposal.failed.contains(id));
         is_asked && (names_more || accuses_more)
-    }
-
-    /// Admits the nodes that asked to join meanwhile, once the token has come round and all members have therefore installed
-    /// the ring. Returns true if a new ring is being formed.
-    pub(crate) fn admit_callers(&mut self) -> bool {
-        let callers = core::mem::take(&mut self.nodes.callers);
-        if self.state != State::Operational || callers.is_subset(&self.nodes.memb) {
-            return false;
-        }
-        self.nodes.proc.extend(callers);
-        self.enter_gather("join during ring formation");
-        true
     }
 
     /// Announces this node immediately when another node becomes reachable.
     pub(crate) fn call_out(&mut self) {
-        if self.state == State::Gather && self.has_only_relevo_peers() {
-            self.send_join();
+        if self.state() == State::Gather && self.has_only_relevo_peers() {
+            self.schedule_join();
         }
-        self.merge_due();
+        self.advertise();
     }
 }

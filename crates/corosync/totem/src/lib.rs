@@ -7,23 +7,31 @@
 
 use base::NodeId;
 
+mod agreement;
 mod backoff;
 mod capability;
+mod commit;
 mod config;
+mod departures;
 mod detection;
 mod event;
+mod exchange;
 mod formation;
-mod membership;
-mod operational;
+mod inbox;
+mod log;
+mod outbox;
+mod output;
 mod pack;
-mod parts;
-mod queue;
-mod recovery;
+mod phase;
+mod proposal;
+mod relay;
+mod rotation;
 mod stalls;
 mod state;
+mod succession;
 mod time;
 mod timer;
-mod token;
+mod visit;
 pub mod wire;
 
 pub use config::{
@@ -32,7 +40,8 @@ pub use config::{
 pub use detection::{Shortcuts, TimeoutSource, Timeouts};
 pub use event::{Configuration, Delivery, Destination, Event, Level, Note, SendError, Stats, Transmit};
 pub use pack::{MESSAGE_MAX, split, split_groups};
-pub use state::{State, Totem};
+pub use phase::State;
+pub use state::Totem;
 pub use time::Instant;
 pub use wire::ByteOrder;
 

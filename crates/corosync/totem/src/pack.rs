@@ -192,9 +192,10 @@ pub fn split(body: &[u8], order: ByteOrder) -> Result<Pieces<'_>, DecodeError> {
     let fragmented = r.u8()?;
     let continuation = r.u8()?;
     let count = r.u16()?;
-    let lens = (0..count).map(|_| r.u16().map(usize::from)).collect::<Result<Vec<_>, _>>()?;
-    let mut data = r.rest();
-    if lens.iter().sum::<usize>() != data.len() {
+    let table_len = usize::from(count) * FRAGMENT_LEN_BYTES;
+    let (table, mut data) = r.rest().split_at_checked(table_len).ok_or(DecodeError::Short)?;
+    let lens = table.as_chunks().0.iter().map(|len| usize::from(order.u16(*len)));
+    if lens.clone().sum::<usize>() != data.len() {
         return Err(DecodeError::Count);
     }
     let mut pieces = Vec::with_capacity(lens.len());

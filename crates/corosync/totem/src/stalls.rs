@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use base::NodeId;
 
 use crate::capability::{GROUP, announcement};
-use crate::state::{State, Totem};
+use crate::phase::State;
+use crate::state::Totem;
 
 /// Shorter stalls are ordinary scheduling delays and are not recorded.
 const STALL_MIN: Duration = Duration::from_millis(100);
@@ -31,7 +32,8 @@ impl Totem {
     /// Sends a changed record to the other members. If the send queue is full, the next call tries again.
     pub(crate) fn announce_stall(&mut self) {
         let own = self.stalls.own;
-        let is_ready = self.state == State::Operational && self.is_relevo_ring() && !self.waiting_trans_ack;
+        let is_ready =
+            self.state() == State::Operational && self.is_relevo_ring() && !self.outbox.is_synchronising();
         if own != self.stalls.announced
             && is_ready
             && self.send(self.now, GROUP, &[&announcement(own)]).is_ok()

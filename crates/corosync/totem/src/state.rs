@@ -1,59 +1,35 @@
 //! The state of one ring member and its public API.
 
 use core::time::Duration;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 use base::NodeId;
-use bytes::{Buf as _, Bytes};
+use bytes::Bytes;
 
 use crate::RingId;
 use crate::backoff::Backoff;
 use crate::capability::{self, PeerCapabilities};
 use crate::config::{Config, Timing};
+use crate::departures::Departures;
 use crate::detection::Detector;
-use crate::event::{Configuration, Delivery, Destination, Event, Level, Note, SendError, Stats, Transmit};
-use crate::pack::{Body, MESSAGE_MAX, Packer, group_and_body, total, write_group_header};
-use crate::parts::{Assembly, Flow, Membership, Recovery, Sequence};
-use crate::queue::{SortQueue, Stored};
+use crate::event::{Event, Level, Note, SendError, Stats, Transmit};
+use crate::inbox::Inbox;
+use crate::outbox::Outbox;
+use crate::output::Output;
+use crate::phase::{Phase, Ring, State};
+use crate::proposal::{Nodes, Proposal};
+use crate::relay::Traffic;
 use crate::stalls::Stalls;
 use crate::time::Instant;
 use crate::timer::{Timer, Timers};
-use crate::wire::{self, Header, MCAST_HEADER_LEN, Packet};
+use crate::wire::{self, Header, Packet};
 
-/// Bytes of messages that may wait for the token.
-const SEND_QUEUE_BYTES: usize = 4 * MESSAGE_MAX;
 /// Maximum number of loopback packets handled per call.
 const LOOPBACK_BATCH: usize = 64;
 /// Maximum number of timers fired per call.
 const TIMER_BATCH: usize = 32;
 /// The timeout of a probe.
 const PROBE_WINDOW: Duration = Duration::from_millis(100);
-
-/// Phase of the membership protocol.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
-    Gather,
-    Commit,
-    Recovery,
-    Operational,
-}
-
-/// The old ring's position, kept until a new ring is installed.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct OldRing {
-    pub(crate) aru: u32,
-    pub(crate) high_seq: u32,
-}
-
-/// Input that has yet to be turned into events. Fragments are reassembled as late as possible, because the response to one
-/// event determines how the next packet is read.
-#[derive(Debug)]
-pub(crate) enum Raw {
-    Configuration(Configuration),
-    /// Marks the start of synchronisation traffic, which uses fresh assembly buffers.
-    Switch,
-    Packet(Stored),
-}
 
 /// One member of a Totem ring. See the crate's documentation for the order of calls.
 #[derive(Debug)]
@@ -62,61 +38,31 @@ pub struct Totem {
     pub(crate) me: NodeId,
     /// The time of the input that is being handled.
     pub(crate) now: Instant,
-    pub(crate) state: State,
     pub(crate) timers: Timers,
 
-    // Rings and their members.
-    /// The ring that is installed or being installed.
+    // Membership.
+    pub(crate) phase: Phase,
+    /// The ring that the application knows. It has no members until the first one is installed.
+    pub(crate) installed: Ring,
+    /// The last ring to which this node has committed, even if it was abandoned since.
     pub(crate) ring: RingId,
-    /// The ring that was installed last.
-    pub(crate) old_ring: RingId,
-    /// The highest ring number seen; the next ring gets a higher one.
-    pub(crate) ring_seq_max: u64,
-    pub(crate) old: Option<OldRing>,
-    pub(crate) nodes: Membership,
+    /// The next ring gets a number above this one.
+    pub(crate) highest_ring_seq: u64,
+    /// It outlasts abandoned rings, so that their failure verdicts need not be reached again.
+    pub(crate) proposal: Proposal,
+    pub(crate) departures: Departures,
     pub(crate) peers: PeerCapabilities,
     pub(crate) started_at: Instant,
-    /// When this node last entered GATHER from another state.
-    pub(crate) gather_since: Instant,
-    /// When GATHER was last entered or restarted, for example because a new candidate appeared.
-    pub(crate) last_arrival: Instant,
 
-    // The token.
-    /// The member to which this node passes the token.
-    pub(crate) next_hop: NodeId,
-    /// This node has created the first token of the ring that is being installed.
-    pub(crate) originated_token: bool,
-    /// The token as last sent, for retransmission.
-    pub(crate) token_copy: Option<Bytes>,
-    /// The number of the last token accepted; a token that is not newer is a duplicate.
-    pub(crate) last_token_seq: u32,
-    pub(crate) last_token_at: Instant,
-    /// When this node last passed the token on.
-    pub(crate) let_go_at: Instant,
-    pub(crate) flow: Flow,
-
-    // Received messages.
-    /// The messages of the installed ring.
-    pub(crate) regular: SortQueue,
-    /// The messages of the ring that is being installed.
-    pub(crate) recovery: SortQueue,
-    pub(crate) seqs: Sequence,
-    pub(crate) install: Recovery,
-    pub(crate) inbox: Assembly,
-
-    // Messages to send.
-    pub(crate) packer: Packer,
-    /// The header of the message that is being sent; kept to reuse its buffer.
-    group_header: Vec<u8>,
-    pub(crate) queue: VecDeque<Body>,
-    /// Synchronisation messages, which are sent while `queue` waits.
-    pub(crate) queue_trans: VecDeque<Body>,
-    /// The services have not yet finished synchronising on this ring.
-    pub(crate) waiting_trans_ack: bool,
-    /// When a packet for the members was last sent to all configured nodes instead.
-    pub(crate) last_to_everybody: Option<Instant>,
+    // Messages.
+    pub(crate) inbox: Inbox,
+    pub(crate) outbox: Outbox,
+    /// The number of packets that this node has added to all rings so far.
+    pub(crate) originated: u32,
+    pub(crate) traffic: Traffic,
 
     // Failure detection.
+    pub(crate) last_token_at: Instant,
     pub(crate) detector: Detector,
     pub(crate) backoff: Backoff,
     pub(crate) stalls: Stalls,
@@ -132,13 +78,7 @@ pub struct Totem {
     /// The node that has been probed after it was reported unreachable, and when.
     probe: Option<(NodeId, Instant)>,
 
-    // Outputs.
-    transmits: VecDeque<Transmit>,
-    /// Packets that this node has sent to itself.
-    loopback: VecDeque<Bytes>,
-    /// A ring number that the caller must store before anything is sent.
-    pub(crate) persist: Option<u64>,
-    notes: VecDeque<Note>,
+    pub(crate) output: Output,
     pub(crate) stats: Stats,
     /// The state of the pseudo-random generator.
     random: u64,
@@ -151,46 +91,27 @@ impl Totem {
     pub fn new(config: Config, stored_ring_seq: u64, now: Instant) -> Self {
         let me = config.nodeid;
         let ring = RingId { rep: me, seq: stored_ring_seq.saturating_add(1) };
-        let packer = Packer::new(config.net_mtu.saturating_sub(2 * MCAST_HEADER_LEN));
         let random = config.seed | 1;
         let mut totem = Self {
             me,
-            nodes: Membership::default(),
-            seqs: Sequence::default(),
-            install: Recovery::default(),
-            flow: Flow::default(),
-            inbox: Assembly { assembling_trans: true, ..Assembly::default() },
             now,
-            state: State::Gather,
             timers: Timers::default(),
+            phase: Phase::gather(Nodes::new(), now),
+            installed: Ring { id: ring, ..Ring::default() },
             ring,
-            old_ring: RingId::default(),
-            ring_seq_max: ring.seq,
-            old: None,
-            gather_since: now,
+            highest_ring_seq: ring.seq,
+            proposal: Proposal::default(),
+            departures: Departures::default(),
+            originated: 0,
+            peers: PeerCapabilities::default(),
             started_at: now,
-            last_arrival: now,
-            next_hop: me,
-            originated_token: false,
-            token_copy: None,
-            regular: SortQueue::new(),
-            recovery: SortQueue::new(),
-            last_token_seq: u32::MAX,
+            inbox: Inbox::default(),
+            outbox: Outbox::new(&config),
+            traffic: Traffic::default(),
             last_token_at: now,
             silent_since: now,
             interruption: Duration::ZERO,
-            last_to_everybody: None,
-            let_go_at: now,
-            packer,
-            group_header: Vec::new(),
-            queue: VecDeque::new(),
-            queue_trans: VecDeque::new(),
-            waiting_trans_ack: true,
-            peers: PeerCapabilities::default(),
-            transmits: VecDeque::new(),
-            loopback: VecDeque::new(),
-            persist: None,
-            notes: VecDeque::new(),
+            output: Output::new(me),
             stats: Stats::default(),
             last_wakeup: now,
             stale_at: None,
@@ -203,7 +124,7 @@ impl Totem {
             config,
         };
         totem.restart_pause_timer();
-        totem.enter_gather("interface change");
+        totem.propose(&Proposal::including([me]), "interface change");
         totem
     }
 
@@ -222,7 +143,7 @@ impl Totem {
         self.stats.longest_pause = self.stats.longest_pause.max(gap);
         let text =
             format!("Process pause detected for {} ms, flushing membership messages.", gap.as_millis());
-        self.note(Level::Notice, text);
+        self.output.note(Level::Notice, text);
         let token = self.token_timeout();
         let again = [(Timer::Token, token), (Timer::Warning, self.token_warning().unwrap_or(token))];
         for (timer, after) in again {
@@ -236,7 +157,7 @@ impl Totem {
         self.restart_pause_timer();
         if gap > self.token_timeout() {
             self.woke_at = Some(now);
-            if self.state == State::Operational {
+            if self.state() == State::Operational {
                 // Nodes that have formed a ring without this one answer immediately. Members of the current ring ignore
                 // this.
                 self.announce_ring();
@@ -258,7 +179,7 @@ impl Totem {
             Ok(decoded) => decoded,
             Err(error) => {
                 self.stats.rx_msg_dropped += 1;
-                self.note(Level::Debug, format!("Received packet ignored: {error}."));
+                self.output.note(Level::Debug, format!("Received packet ignored: {error}."));
                 return;
             }
         };
@@ -267,16 +188,16 @@ impl Totem {
         }
         if !self.has_known_sender(&packet) {
             self.stats.rx_msg_dropped += 1;
-            self.note(Level::Debug, "Received packet refers to unknown nodes, ignored.".to_owned());
+            self.output.note(Level::Debug, "Received packet refers to unknown nodes, ignored.");
             return;
         }
         // The token vouches for all members, so the ordinary traffic of a running ring need not be recorded.
-        if self.state != State::Operational || !matches!(packet, Packet::Mcast(_) | Packet::OrfToken(_)) {
+        if self.state() != State::Operational || !matches!(packet, Packet::Mcast(_) | Packet::OrfToken(_)) {
             self.note_heard(header.nodeid);
         }
         // The sender still runs on this ring, so it was a firewall that closed its port.
         if matches!(&packet, Packet::MergeDetect(heartbeat) if heartbeat.ring == self.ring) {
-            self.nodes.refusing.remove(&header.nodeid);
+            self.departures.refusing.remove(&header.nodeid);
         }
         let stale = self.stale_at == Some(now);
         self.dispatch(header, packet, bytes, stale);
@@ -289,13 +210,14 @@ impl Totem {
     /// differ, and ignoring their joins would split the ring.
     fn has_known_sender(&self, packet: &Packet) -> bool {
         let known = &self.config.known_nodes;
-        let is_known = |id: &NodeId| known.is_empty() || known.contains(id) || self.nodes.memb.contains(id);
+        let is_known =
+            |id: &NodeId| known.is_empty() || known.contains(id) || self.installed.members.contains(id);
         match packet {
             Packet::Mcast(mcast) => is_known(&mcast.system_from),
             Packet::MergeDetect(merge) => is_known(&merge.system_from),
             Packet::Join(join) => is_known(&join.system_from) && self.has_room_for(join),
             Packet::CommitToken(commit) => {
-                commit.members.iter().all(|(id, _)| is_known(id) || self.nodes.proc.contains(id))
+                commit.members.iter().all(|(id, _)| is_known(id) || self.proposal.candidates.contains(id))
             }
             Packet::OrfToken(_) | Packet::HoldCancel(_) => true,
         }
@@ -303,7 +225,7 @@ impl Totem {
 
     /// Whether this node's own join would still fit into a packet after merging `join`.
     fn has_room_for(&self, join: &wire::Join) -> bool {
-        let own = self.nodes.proc.iter().chain(&self.nodes.failed);
+        let own = self.proposal.candidates.iter().chain(&self.proposal.failed);
         let all: BTreeSet<&NodeId> = own.chain(&join.proc).chain(&join.failed).collect();
         all.len() <= wire::NODES_MAX
     }
@@ -312,35 +234,31 @@ impl Totem {
         match packet {
             Packet::OrfToken(token) => {
                 self.stats.orf_token_rx += 1;
-                self.handle_token(token);
+                self.receive_token(token);
             }
             Packet::Mcast(mcast) => {
                 self.stats.mcast_rx += 1;
-                self.handle_mcast(header, mcast, bytes);
+                self.receive_message(header, mcast, bytes);
             }
             Packet::MergeDetect(merge) => {
                 self.stats.memb_merge_detect_rx += 1;
                 if !stale {
-                    self.answer_call(&merge);
+                    self.receive_announcement(&merge);
                 }
             }
             Packet::Join(join) => {
                 self.stats.memb_join_rx += 1;
                 if !stale {
-                    if header.nodeid != NodeId::NONE {
-                        self.note_join(&join, header.encapsulated);
-                        self.note_caller(header.encapsulated, &join);
-                    }
-                    self.handle_join(header.nodeid, &join);
+                    self.receive_join(header, &join);
                 }
             }
             Packet::CommitToken(commit) => {
                 self.stats.memb_commit_token_rx += 1;
-                self.handle_commit(commit);
+                self.receive_commit(commit);
             }
             Packet::HoldCancel(ring) => {
                 self.stats.token_hold_cancel_rx += 1;
-                self.handle_hold_cancel(ring);
+                self.end_rest(ring);
             }
         }
     }
@@ -349,7 +267,7 @@ impl Totem {
     pub fn handle_timeout(&mut self, now: Instant) {
         self.now = now;
         for _ in 0..LOOPBACK_BATCH {
-            let Some(bytes) = self.loopback.pop_front() else { break };
+            let Some(bytes) = self.output.loopback.pop_front() else { break };
             if let Ok((header, packet)) = wire::decode(&bytes) {
                 self.dispatch(header, packet, &bytes, false);
             }
@@ -363,20 +281,20 @@ impl Totem {
 
     fn fire(&mut self, timer: Timer) {
         match timer {
-            Timer::Token => self.token_lost(),
-            Timer::Warning => self.token_late(),
-            Timer::Retransmit => self.retransmit_due(),
-            Timer::Hold => self.release_held_token(),
-            Timer::Pace => self.let_token_go(),
-            Timer::Merge => self.merge_due(),
-            Timer::Join => self.join_due(),
-            Timer::SendJoin => self.send_join_now(),
-            Timer::Consensus => self.consensus_expired(),
+            Timer::Token => self.give_up_token(),
+            Timer::Warning => self.warn_of_late_token(),
+            Timer::Retransmit => self.repeat_token(),
+            Timer::Hold => self.release_token(),
+            Timer::Pace => self.forward_token(),
+            Timer::Merge => self.advertise(),
+            Timer::Join => self.continue_round(),
+            Timer::SendJoin => self.send_join(),
+            Timer::Consensus => self.round_expired(),
             Timer::Pause => self.restart_pause_timer(),
-            Timer::Nudge => self.nudge_due(),
+            Timer::Nudge => self.nudge(),
             Timer::Probe => self.probe = None,
             Timer::Heartbeat => self.heartbeat_due(),
-            Timer::Assembly => self.form_first_ring(),
+            Timer::Assembly => self.conclude_round(),
         }
     }
 
@@ -388,14 +306,9 @@ impl Totem {
     /// changes the membership immediately. A firewall can cause the same reports, so they count only as a shortcut.
     pub fn peer_unreachable(&mut self, now: Instant, node: NodeId) {
         self.now = now;
-        let relevant = match self.state {
-            State::Gather => {
-                self.nodes.proc.contains(&node)
-                    && !self.nodes.failed.contains(&node)
-                    && !self.nodes.consensus.contains(&node)
-            }
-            State::Commit | State::Recovery => self.nodes.new_memb.contains(&node),
-            State::Operational => self.nodes.memb.contains(&node),
+        let relevant = match self.state() {
+            State::Gather => self.undecided().any(|id| id == node),
+            State::Commit | State::Recovery | State::Operational => self.ring_members().contains(&node),
         };
         if !relevant || node == self.me || !self.takes_shortcuts() {
             return;
@@ -410,7 +323,8 @@ impl Totem {
                 self.probe = Some((node, now));
                 self.timers.start(Timer::Probe, now, PROBE_WINDOW);
                 let packet = Packet::MergeDetect(wire::MergeDetect { system_from: self.me, ring: self.ring });
-                self.unicast(node, &packet);
+                let bytes = wire::encode(Header::native(self.me, 0), &packet, &[]);
+                self.output.unicast(node, bytes.into(), false);
             }
         }
     }
@@ -418,21 +332,9 @@ impl Totem {
     /// Reports that a host's port is closed (ICMP port unreachable): its Corosync has exited, but the host is up. Call this
     /// before [`Totem::peer_unreachable`], which also covers unreachable hosts.
     pub fn host_answers(&mut self, node: NodeId) {
-        if self.nodes.memb.contains(&node) {
-            self.nodes.refusing.insert(node);
+        if self.installed.members.contains(&node) {
+            self.departures.refusing.insert(node);
         }
-    }
-
-    /// Whether a node that has left the ring may be about to return, so that Pacemaker should wait for it.
-    pub(crate) fn is_host_up(&self, node: NodeId) -> bool {
-        // A node whose port stayed closed for the full timeouts has had its time to return.
-        let is_in_time = self.takes_shortcuts() || self.nodes.new_memb.contains(&node);
-        self.nodes.leaving.contains(&node) || (is_in_time && self.has_exited(node))
-    }
-
-    /// Whether the Corosync of a member of the last ring has exited since.
-    pub(crate) fn has_exited(&self, node: NodeId) -> bool {
-        self.nodes.refusing.contains(&node) || self.nodes.restarted.contains(&node)
     }
 
     /// Announces this node immediately when another node becomes reachable.
@@ -444,10 +346,8 @@ impl Totem {
     fn accuse(&mut self, node: NodeId) {
         let text =
             format!("Node {node} is down: its Corosync port is unreachable; forming new configuration.");
-        self.note(Level::Notice, text);
-        self.nodes.failed.insert(node);
-        self.restore_old_ring();
-        self.enter_gather("peer unreachable");
+        self.output.note(Level::Notice, text);
+        self.propose(&Proposal::excluding([node]), "peer unreachable");
     }
 
     /// Queues a message for all members, in total order.
@@ -456,21 +356,11 @@ impl Totem {
     /// [`SendError::Full`] when the queue has no room: nothing was queued.
     pub fn send(&mut self, now: Instant, group: &[u8], parts: &[&[u8]]) -> Result<(), SendError> {
         self.now = now;
-        write_group_header(&mut self.group_header, group);
-        let len = self.group_header.len() + total(parts);
-        if len > MESSAGE_MAX + 4096 {
-            return Err(SendError::TooBig);
-        }
-        if self.packer.packets_for(len) > self.room() {
-            return Err(SendError::Full);
-        }
-        self.cancel_hold();
-        let queue = if self.waiting_trans_ack { &mut self.queue_trans } else { &mut self.queue };
-        let emit = |body| queue.push_back(body);
-        if self.config.share_packets {
-            self.packer.add(&self.group_header, parts, emit);
-        } else {
-            self.packer.add_unshared(&self.group_header, parts, emit);
+        self.outbox.push(group, parts)?;
+        if self.traffic.is_resting {
+            self.request_token();
+            self.end_rest(self.ring);
+            self.traffic.is_resting = false;
         }
         Ok(())
     }
@@ -478,57 +368,39 @@ impl Totem {
     /// The free space in the send queue, in packets.
     #[must_use]
     pub fn room(&self) -> usize {
-        let used = if self.waiting_trans_ack { self.queue_trans.len() } else { self.queue.len() };
-        self.queue_limit().saturating_sub(used)
+        self.outbox.room()
     }
 
     /// Share of the send queue in use, in percent.
     #[must_use]
     pub fn queue_used_percent(&self) -> usize {
-        100 - self.room() * 100 / self.queue_limit()
-    }
-
-    fn queue_limit(&self) -> usize {
-        (SEND_QUEUE_BYTES / self.config.net_mtu.max(1)).max(1)
+        self.outbox.used_percent()
     }
 
     /// True if the next token visit could send more than is queued.
     #[must_use]
     pub fn wants_more(&self) -> bool {
-        let queue = if self.waiting_trans_ack { &self.queue_trans } else { &self.queue };
-        u32::try_from(queue.len()).is_ok_and(|waiting| waiting < self.window().1)
-            && queue.iter().map(Body::len).sum::<usize>() + self.packer.len() < self.visit_bytes()
+        self.outbox.is_below(self.window())
     }
 
     /// True while the token rotates without being held.
     #[must_use]
     pub fn is_rotating(&self) -> bool {
-        self.state == State::Operational && !self.flow.held && self.nodes.memb.len() > 1
+        self.state() == State::Operational && !self.traffic.is_resting && self.installed.members.len() > 1
     }
 
     /// True if no local messages are waiting to be sent.
     #[must_use]
     pub fn is_drained(&self) -> bool {
-        self.queue.is_empty() && self.queue_trans.is_empty() && self.packer.is_empty()
+        self.outbox.is_empty()
     }
 
     /// The services have synchronised on this ring: ordinary messages may flow again.
     pub fn synchronised(&mut self, ring: RingId) {
-        // The last packets of a ring may complete its synchronisation after the next ring is installed. The rest of those
-        // packets is ordinary traffic, whose end arrives in the next ring.
-        if self.inbox.assembling_ring == Some(ring) {
-            self.inbox.assembling_trans = false;
+        self.inbox.end_synchronisation(ring);
+        if ring == self.ring && self.state() == State::Operational {
+            self.outbox.end_synchronisation();
         }
-        if ring != self.ring || self.state != State::Operational {
-            return;
-        }
-        if let Some(body) = self.packer.flush() {
-            self.queue_trans.push_back(body);
-        }
-        // The remaining synchronisation traffic is sent first.
-        self.queue_trans.append(&mut self.queue);
-        core::mem::swap(&mut self.queue, &mut self.queue_trans);
-        self.waiting_trans_ack = false;
     }
 
     /// Announces a clean leave. The caller then drains the transmits and stops.
@@ -550,94 +422,47 @@ impl Totem {
 
     /// Number to store durably before anything that [`Totem::poll_transmit`] yields is sent.
     pub fn poll_persist(&mut self) -> Option<u64> {
-        self.persist.take()
+        self.output.persist.take()
     }
 
     /// Next delivery or configuration.
     pub fn poll_event(&mut self) -> Option<Event> {
         loop {
-            if let Some(delivery) = self.inbox.ready.pop_front() {
-                return Some(Event::Delivery(delivery));
-            }
-            match self.inbox.raw.pop_front()? {
-                Raw::Configuration(configuration) => {
-                    for node in &configuration.left {
-                        self.inbox.assembler.forget(*node);
-                        self.inbox.assembler_trans.forget(*node);
-                    }
-                    if !configuration.transitional {
-                        self.inbox.assembling_ring = Some(configuration.ring);
-                        self.forget_announcements();
-                    }
-                    return Some(Event::Configuration(configuration));
+            let event = self.inbox.poll(&mut self.output)?;
+            match &event {
+                Event::Delivery(delivery) if *delivery.group == *capability::GROUP => {
+                    self.take_announcement(delivery.nodeid, &delivery.payload);
+                    continue;
                 }
-                Raw::Switch => {
-                    self.inbox.assembling_trans = true;
-                    self.inbox.assembling_ring = None;
+                Event::Configuration(configuration) if !configuration.transitional => {
+                    self.forget_announcements()
                 }
-                Raw::Packet(packet) => self.assemble(&packet),
+                _ => {}
             }
-        }
-    }
-
-    fn assemble(&mut self, packet: &Bytes) {
-        let Ok((header, Packet::Mcast(_))) = wire::decode(packet) else { return };
-        let body = packet.slice(MCAST_HEADER_LEN.min(packet.len())..);
-        let assembler = if self.inbox.assembling_trans {
-            &mut self.inbox.assembler_trans
-        } else {
-            &mut self.inbox.assembler
-        };
-        let messages = match assembler.add(header.nodeid, &body, header.order) {
-            Ok(messages) => messages,
-            Err(error) => {
-                let text = format!(
-                    "Message (totempg_mcast) received from node {}: {error}...  Ignoring.",
-                    header.nodeid
-                );
-                self.note(Level::Warning, text);
-                return;
-            }
-        };
-        for mut message in messages {
-            let Ok((group, body_start)) = group_and_body(&message, header.order) else {
-                let text =
-                    format!("Message from node {} has a bad group header...  Ignoring.", header.nodeid);
-                self.note(Level::Warning, text);
-                continue;
-            };
-            let payload = message.split_off(body_start);
-            message.truncate(group.end);
-            message.advance(group.start);
-            if *message == *capability::GROUP {
-                self.take_announcement(header.nodeid, &payload);
-                continue;
-            }
-            let (nodeid, order) = (header.nodeid, header.order);
-            self.inbox.ready.push_back(Delivery { nodeid, order, group: message, payload });
+            return Some(event);
         }
     }
 
     /// Next packet to send.
     pub fn poll_transmit(&mut self) -> Option<Transmit> {
-        self.transmits.pop_front()
+        self.output.transmits.pop_front()
     }
 
     /// Next line for the log.
     pub fn poll_note(&mut self) -> Option<Note> {
-        self.notes.pop_front()
+        self.output.notes.pop_front()
     }
 
     /// When [`Totem::handle_timeout`] must be called; a time in the past means immediately.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
-        if self.loopback.is_empty() { self.timers.next() } else { Some(self.now) }
+        if self.output.loopback.is_empty() { self.timers.next() } else { Some(self.now) }
     }
 
     /// Phase of the membership protocol.
     #[must_use]
     pub fn state(&self) -> State {
-        self.state
+        self.phase.state()
     }
 
     /// The current ring.
@@ -646,13 +471,10 @@ impl Totem {
         self.ring
     }
 
-    /// The recipients of packets sent to [`Destination::Members`], including the local node.
+    /// The recipients of packets sent to [`crate::Destination::Members`], including the local node.
     #[must_use]
     pub fn ring_members(&self) -> &BTreeSet<NodeId> {
-        match self.state {
-            State::Gather | State::Operational => &self.nodes.memb,
-            State::Commit | State::Recovery => &self.nodes.new_memb,
-        }
+        &self.phase.next_ring().unwrap_or(&self.installed).members
     }
 
     /// Counters.
@@ -685,56 +507,17 @@ impl Totem {
         self.me
     }
 
-    pub(crate) fn note(&mut self, level: Level, text: String) {
-        /// Maximum number of queued log lines; the oldest are dropped.
-        const NOTES_MAX: usize = 4096;
-        if self.notes.len() >= NOTES_MAX {
-            self.notes.pop_front();
+    /// Checks what must hold between any two inputs. Only debug builds check: the simulator, the property tests and the fuzzer.
+    fn assert_invariants(&self) {
+        debug_assert!(self.proposal.candidates.contains(&self.me), "a node always considers itself");
+        debug_assert!(self.installed.id.seq <= self.ring.seq, "ring numbers never decrease");
+        if self.state() != State::Gather {
+            let ring = self.phase.next_ring().unwrap_or(&self.installed);
+            debug_assert!(
+                ring.id == self.ring && ring.members.contains(&self.me),
+                "this node is in its ring"
+            );
         }
-        self.notes.push_back(Note { level, text });
-    }
-
-    pub(crate) fn native_header(&self) -> Header {
-        Header::native(self.me, 0)
-    }
-
-    /// Sends to all other nodes, and to the loopback queue if this node needs its own copy.
-    pub(crate) fn broadcast(&mut self, header: Header, packet: &Packet) {
-        let bytes = Bytes::from(wire::encode(header, packet, &[]));
-        if matches!(packet, Packet::Join(_)) && header.nodeid != NodeId::NONE {
-            self.loopback.push_back(bytes.clone());
-        }
-        self.transmits.push_back(Transmit { to: Destination::Everybody, bytes, is_reached: false });
-    }
-
-    pub(crate) fn unicast(&mut self, node: NodeId, packet: &Packet) {
-        let bytes = wire::encode(self.native_header(), packet, &[]).into();
-        self.unicast_bytes(node, bytes);
-    }
-
-    pub(crate) fn unicast_bytes(&mut self, node: NodeId, bytes: Bytes) {
-        self.pass_on(node, bytes, false);
-    }
-
-    /// See [`Transmit::is_reached`].
-    pub(crate) fn pass_on(&mut self, node: NodeId, bytes: Bytes, is_reached: bool) {
-        if node == self.me {
-            self.loopback.push_back(bytes);
-        } else {
-            self.transmits.push_back(Transmit { to: Destination::Node(node), bytes, is_reached });
-        }
-    }
-
-    pub(crate) fn mcast_bytes(&mut self, bytes: Stored) {
-        let interval = self.config.timing.merge * 2;
-        let due = self.last_to_everybody.is_none_or(|at| self.now.since(at) >= interval);
-        let to = if due {
-            self.last_to_everybody = Some(self.now);
-            Destination::Everybody
-        } else {
-            Destination::Members
-        };
-        self.transmits.push_back(Transmit { to, bytes, is_reached: false });
     }
 
     /// The next pseudo-random number (xorshift), which is good enough to stagger joins.

@@ -37,6 +37,22 @@ pub(crate) enum Timer {
     Heartbeat,
 }
 
+impl Timer {
+    /// The timers that end with a ring's token.
+    pub(crate) const OF_TOKEN: &[Self] = &[
+        Self::Token,
+        Self::Warning,
+        Self::Retransmit,
+        Self::Hold,
+        Self::Pace,
+        Self::Merge,
+        Self::Nudge,
+        Self::Heartbeat,
+    ];
+    /// The timers that end when the nodes have agreed.
+    pub(crate) const OF_ROUND: &[Self] = &[Self::Join, Self::SendJoin, Self::Consensus, Self::Assembly];
+}
+
 const COUNT: usize = 14;
 
 /// One deadline for each timer.
@@ -77,6 +93,12 @@ impl Timers {
     pub(crate) fn stop(&mut self, timer: Timer) {
         if let Some(slot) = self.slot(timer) {
             *slot = None;
+        }
+    }
+
+    pub(crate) fn stop_each(&mut self, timers: &[Timer]) {
+        for timer in timers {
+            self.stop(*timer);
         }
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use base::NodeId;
-use totem::wire::{CommitEntry, Join, OrfToken, Packet};
+use totem::wire::{CommitEntry, Header, Join, OrfToken, Packet, encode};
 use totem::{RingId, State};
 
 use super::stage::{FAIL_RECV, Hand, ME, NEXT, OLD, alone, commit_token, old};
@@ -96,6 +96,26 @@ fn a_node_behaves_normally_after_failing_to_receive() {
     hand.agree(ring.seq, &[NodeId(1), ME], &[]);
     // Node 1 must send the commit token.
     assert_eq!((hand.node.state(), hand.node.ring()), (State::Gather, ring));
+}
+
+#[test]
+fn a_node_that_failed_to_receive_forms_its_ring_even_if_its_own_join_interrupts_that() {
+    let mut hand = Hand::in_ring();
+    for _ in 0..3 * FAIL_RECV {
+        if hand.node.state() == State::Operational {
+            hand.visit(&OrfToken { aru_addr: ME, ..hand.token(OLD, 1, 0) });
+        }
+    }
+
+    let own = hand.own_join();
+    for (from, state) in [(NodeId(1), State::Gather), (NodeId(3), State::Commit), (ME, State::Gather)] {
+        let join = Join { system_from: from, ring_seq: hand.node.ring().seq, ..own.clone() };
+        hand.node.handle_packet(hand.now, &encode(Header::native(from, 0), &Packet::Join(join), &[]).into());
+        assert_eq!(hand.node.state(), state);
+    }
+
+    hand.wait(Duration::from_secs(9));
+    assert_eq!(hand.memberships().last().unwrap(), &[ME]);
 }
 
 /// A member that has agreed with node 1 on a ring without node 3.

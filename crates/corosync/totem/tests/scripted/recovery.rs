@@ -198,7 +198,6 @@ fn only_members_of_the_same_old_ring_can_have_missing_messages() {
     recovering(Hand::in_ring(), CommitEntry { received_flg: 0, ..old(0) }, old(9));
 }
 
-/// Upstream fixes this list when it enters RECOVERY (memb_state_recovery_enter).
 #[test]
 fn a_node_without_gaps_still_delivers_past_the_gaps_of_others() {
     let mut hand = Hand::in_ring();

@@ -1,5 +1,4 @@
-//! What a node sends, retransmits and requests at a token visit (upstream's `exec/totemsrp.c`: fcc_calculate, orf_token_rtr,
-//! orf_token_mcast, message_handler_orf_token).
+//! What a node sends, retransmits and requests at a token visit.
 
 use base::NodeId;
 use totem::wire::{Mcast, NOT_ENCAPSULATED, OrfToken, Packet};
