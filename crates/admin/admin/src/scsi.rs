@@ -311,37 +311,55 @@ pub fn unfence(env: &mut Env<'_>, agent: Agent, plug: &str, old: &Disks, new: &D
     if added.is_empty() {
         return Ok(());
     }
-    let failed = |reason| Error::failed(ScsiReport::UnfencingFailed { reason });
-    let name = agent.name();
-    let path = env
-        .paths
-        .agents
-        .fence_agent(name)
-        .map_err(|_| failed(format!("{name} is not installed on this node")))?;
-    let run = |action: &str, devices: &str| {
-        let arguments =
-            [format!("--action={action}"), format!("--devices={devices}"), format!("--plug={plug}")];
-        let output = program::output(sys::Spawn::new(&path).args(arguments))
-            .map_err(|error| failed(format!("{name}: {error}")))?;
-        Ok::<_, Error>((output.code, output.output()))
-    };
-    let mut devices = Vec::new();
-    for device in old.intersection(new) {
-        match run("status", device)? {
-            (0, _) => {}
-            (FENCED, _) => devices.push(device.clone()),
-            (_, reason) => {
-                return Err(Error::failed(ScsiReport::StatusFailed { device: device.clone(), reason }));
+
+    let registration = Registration::new(env, agent, plug)?;
+    let devices = registration.revoked_on(old.intersection(new))?;
+    if devices.is_empty() {
+        return registration.extend_to(&added);
+    }
+    env.info(ScsiReport::UnfencingSkipped { devices });
+    Ok(())
+}
+
+/// A node's permission to write to disks, which its fence agent reads and grants.
+struct Registration<'a> {
+    program: String,
+    plug: &'a str,
+}
+
+impl<'a> Registration<'a> {
+    fn new(env: &Env<'_>, agent: Agent, plug: &'a str) -> Result<Self, Error> {
+        let mut paths = env.paths.agents.fence.iter().map(|directory| directory.join(agent.name()));
+        let path = paths.find(|path| path.is_file()).ok_or_else(|| program::missing(agent.name()))?;
+        Ok(Self { program: path.to_string_lossy().into_owned(), plug })
+    }
+
+    /// The disks on which the node is fenced. Each is queried alone, because the agent gives one status for all its disks.
+    fn revoked_on<'d>(&self, disks: impl Iterator<Item = &'d String>) -> Result<Vec<String>, Error> {
+        let mut revoked = Vec::new();
+        for device in disks.cloned() {
+            let status = self.call("status", &device)?;
+            match status.code {
+                0 => {}
+                FENCED => revoked.push(device),
+                _ => return Err(Error::failed(ScsiReport::StatusFailed { device, reason: status.output() })),
             }
         }
+        Ok(revoked)
     }
-    if !devices.is_empty() {
-        env.info(ScsiReport::UnfencingSkipped { devices });
-        return Ok(());
+
+    fn extend_to(&self, disks: &[String]) -> Result<(), Error> {
+        let result = self.call("on", &disks.join(","))?;
+        match result.code {
+            0 => Ok(()),
+            _ => Err(Error::failed(ScsiReport::UnfencingFailed { reason: result.output() })),
+        }
     }
-    match run("on", &added.join(","))? {
-        (0, _) => Ok(()),
-        (_, reason) => Err(failed(reason)),
+
+    fn call(&self, action: &str, disks: &str) -> Result<program::Finished, Error> {
+        let options =
+            [format!("--action={action}"), format!("--devices={disks}"), format!("--plug={}", self.plug)];
+        program::run(&self.program, &options.each_ref().map(String::as_str))
     }
 }
 

@@ -151,24 +151,19 @@ impl Discovery {
         latency: Duration,
         size: u16,
     ) -> Step {
-        let Some(search) = self.search else { return Step::Nothing };
-        let (_, packet) = self.align(overhead, search.size);
-        if usize::from(size) != packet {
+        let size = usize::from(size);
+        // A late reply to an earlier probe says nothing about the size that is being tried.
+        let Some(search) = self.search.filter(|search| self.align(overhead, search.size).1 == size) else {
             return Step::Nothing;
-        }
-        let found = if overhead.block > 0 {
-            let next = packet + overhead.block;
-            next >= SIZE_MAX || (search.failed > 0 && search.failed <= next)
-        } else {
-            packet == SIZE_MAX || search.failed == packet + 1
         };
-        if found {
-            return self.found(overhead, packet);
+
+        let ceiling = search.failed.checked_sub(1).unwrap_or(SIZE_MAX);
+        let (_, largest_possible) = self.align(overhead, ceiling);
+        if size >= largest_possible {
+            return self.found(overhead, size);
         }
-        if let Some(search) = &mut self.search {
-            search.passed = packet;
-            search.is_confirmed = true;
-        }
+
+        self.search = Some(Search { passed: size, is_confirmed: true, ..search });
         self.halve(now, overhead, latency)
     }
 

@@ -17,41 +17,58 @@ use crate::request::Sender;
 const MAX_KEPT: usize = 500;
 
 impl Fencer {
-    /// Handles a client's request to read or clear the history, or a peer's history.
-    pub(crate) fn handle_history(&mut self, now: Now, sender: &Sender, message: Element<'_>) {
-        let bits = call_options(message);
-        let is_client = message.attr("st_callid").is_some();
-        let target = with_attr(message, "st_target").and_then(|part| owned(part, "st_target"));
-        let target = target.map(|target| self.node_name(&target, bits));
-        let mut data = None;
-        if bits & options::CLEANUP != 0 {
-            if is_client {
-                self.tell_history(None, options::CLEANUP | options::DISCARD_REPLY, target.as_deref());
-            } else {
-                self.operations.retain(|_, op| {
-                    !op.state.is_over() || target.as_ref().is_some_and(|target| *target != op.target)
-                });
-                self.notify("st_notify_history", &Outcome::success(), None);
-            }
-        } else if bits & options::BROADCAST != 0 {
-            self.notify("st_notify_history_synced", &Outcome::success(), None);
-            if is_client {
-                self.share_history();
-            } else if sender.peer().is_some_and(|peer| !self.is_own(peer)) {
-                self.merge_history(now, named(message, "st_history"));
-            }
-        } else {
-            data = Some(self.history(target.as_deref(), |_| true));
+    /// Answers a client that reads or clears the history. With the broadcast option, the peers take part.
+    pub(crate) fn serve_history(&mut self, client: &Sender, request: Element<'_>) {
+        let bits = call_options(request);
+        let target = self.history_target(request);
+        let target = target.as_deref();
+        let involves_peers = bits & options::BROADCAST != 0;
+        let mut answer = reply(&copied(request), &Outcome::success());
+
+        let clears = bits & options::CLEANUP != 0;
+        if clears {
+            self.clear_history(target);
         }
+        match (clears, involves_peers) {
+            (true, true) => self.tell_history(None, options::CLEANUP | options::DISCARD_REPLY, target),
+            (true, false) => {}
+            // The answer lists nothing, because the peers' entries arrive later.
+            (false, true) => self.share_history(),
+            (false, false) => {
+                let entries = self.history(target, |_| true);
+                let wrapper = answer.append(answer.root(), "st_calldata");
+                answer.import(wrapper, &entries, entries.root());
+            }
+        }
+
         if bits & options::DISCARD_REPLY == 0 {
-            let mut answer = reply(&copied(message), &Outcome::success());
-            if let Some(data) = data {
-                let root = answer.root();
-                let wrapper = answer.append(root, "st_calldata");
-                answer.import(wrapper, &data, data.root());
-            }
-            self.reply(sender, bits, answer);
+            self.reply(client, bits, answer);
         }
+    }
+
+    /// Applies what a fencer has broadcast: its entries, or the order to clear them.
+    pub(crate) fn receive_history(&mut self, now: Now, peer: &str, message: Element<'_>) {
+        if call_options(message) & options::CLEANUP != 0 {
+            // The sender clears again here, so that it keeps no entry that has ended since and that its peers now drop.
+            self.clear_history(self.history_target(message).as_deref());
+        } else if !self.is_own(peer) {
+            self.merge_history(now, named(message, "st_history"));
+        }
+    }
+
+    /// The node to which a request is limited.
+    fn history_target(&self, request: Element<'_>) -> Option<String> {
+        let target = with_attr(request, "st_target")?.attr("st_target")?;
+        Some(self.node_name(target, call_options(request)))
+    }
+
+    /// Forgets the operations that have ended. Pending ones stay, because clients wait for their results.
+    fn clear_history(&mut self, target: Option<&str>) {
+        self.operations.retain(|_, op| {
+            let is_awaited = !op.state.is_over() || (op.is_ours && !op.is_told);
+            is_awaited || target.is_some_and(|target| !target.eq_ignore_ascii_case(&op.target))
+        });
+        self.notify("st_notify_history", &Outcome::success(), None);
     }
 
     pub(crate) fn share_history(&mut self) {

@@ -146,7 +146,12 @@ impl Fencer {
                 }
                 return;
             }
-            "st_fence_history" => return self.handle_history(now, &sender, root),
+            "st_fence_history" => {
+                return match sender.peer() {
+                    Some(peer) => self.receive_history(now, peer, root),
+                    None => self.serve_history(&sender, root),
+                };
+            }
             "st_timeout_update" => {
                 let client = root.attr("st_clientid").unwrap_or("").to_string();
                 let timeout_s = number(root, "st_timeout").unwrap_or(0);

@@ -737,3 +737,33 @@ fn the_query_does_not_wait_for_a_node_that_has_restarted() {
     c.run(5_000);
     assert_eq!(c.heard(NodeId(1), "n3"), [false]);
 }
+
+#[test]
+fn clearing_the_history_spares_pending_operations_and_other_targets() {
+    const CLEANUP: u32 = 1 << 19;
+    const BROADCAST: u32 = 1 << 20;
+    // Clears on node 2, and returns whether nodes 2 and 3 still have an entry.
+    let clear = |c: &mut Cluster, target: &str, bits: u32| {
+        let text = format!(
+            "<stonith_command t='stonith-ng' st_op='st_fence_history' st_callid='7' st_callopt='{bits}'>\
+             <st_calldata><x st_target='{target}'/></st_calldata></stonith_command>"
+        );
+        let now = c.now();
+        let core = &mut c.nodes.get_mut(&NodeId(2)).unwrap().core;
+        core.handle_client(now, "cleaner", "cleaner", Trust::Full, xml::Document::parse(&text).unwrap());
+        c.settle();
+        [2, 3].map(|id| c.history(NodeId(id)).to_text().contains("st_execute"))
+    };
+
+    let mut c = Cluster::new(3, ends(0, 100));
+    c.configure(&[("f", HOSTS)], "");
+    c.lose(NodeId(1));
+    c.fence(NodeId(2), "admin", "n1", "reboot", 60);
+    assert_eq!(clear(&mut c, "n1", CLEANUP | BROADCAST), [true, true]);
+
+    c.run(1_000);
+    assert_eq!(clear(&mut c, "n3", CLEANUP | BROADCAST), [true, true]);
+    assert_eq!(clear(&mut c, "n1", CLEANUP), [false, true]);
+    assert_eq!(clear(&mut c, "n1", BROADCAST), [true, true], "the peer returns the entry");
+    assert_eq!(clear(&mut c, "n1", CLEANUP | BROADCAST), [false, false]);
+}

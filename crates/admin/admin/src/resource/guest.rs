@@ -11,6 +11,7 @@ use xml::Document;
 
 use crate::check::{Check, Force};
 use crate::report::quoted_list;
+use crate::values::seconds;
 use crate::{Env, Error, Report, Reports, reports};
 
 reports! {
@@ -53,15 +54,23 @@ pub fn address_in_use(address: &str) -> Report {
 
 /// Checks that the name and the address of a new guest node are not used in the CIB.
 pub fn guest_conflicts(doc: &Document, name: &str, address: Option<&str>, reports: &mut Reports) {
-    let known = remotes(doc);
-    let is_address = |wanted: &str| known.iter().any(|node| node.address == wanted);
-    if id::exists(doc, name)
-        || known.iter().any(|node| node.name == name)
-        || address.is_none() && is_address(name)
-    {
-        reports.push(name_in_use(name));
+    reports.extend(cib_conflicts(doc, Some(name), address));
+}
+
+fn cib_conflicts(doc: &Document, name: Option<&str>, address: Option<&str>) -> Vec<Report> {
+    let nodes = remotes(doc);
+    // A guest without an address is contacted under its name.
+    let contact = address.or(name);
+    let is_contact_taken = nodes.iter().any(|node| Some(node.address.as_str()) == contact);
+    let is_name_taken = |name: &&str| id::exists(doc, name) || nodes.iter().any(|node| node.name == *name);
+
+    let mut conflicts = Vec::from_iter(name.filter(is_name_taken).map(name_in_use));
+    match address {
+        Some(address) if is_contact_taken => conflicts.push(address_in_use(address)),
+        None if is_contact_taken && conflicts.is_empty() => conflicts.extend(name.map(name_in_use)),
+        _ => {}
     }
-    reports.extend(address.filter(|address| is_address(address)).map(address_in_use));
+    conflicts
 }
 
 /// Checks that no Corosync node of the running cluster has this name or address.
@@ -87,31 +96,26 @@ pub(super) fn check_meta(
 ) {
     let mut check = Check::new(given, "guest", reports).removable();
     let interval = "time interval (e.g. 1, 2s, 3m, 4h, ...)";
-    check.value("remote-connect-timeout", interval, Force::No, |value| {
-        crate::values::seconds(value).is_some()
-    });
+    check.value("remote-connect-timeout", interval, Force::No, |value| seconds(value).is_some());
     check.port("remote-port");
-    let (name, address) = (given.value("remote-node"), given.value("remote-addr"));
-    guest_conflicts(doc, name.unwrap_or_default(), address, reports);
-    if name.is_some() && !current.contains_key("remote-node") {
-        reports.push(Report::forceable(GuestReport::UseAddGuest));
-        return;
+
+    reports.extend(cib_conflicts(doc, given.value("remote-node"), given.value("remote-addr")));
+    reports.extend(better_command(given, current).map(Report::forceable));
+}
+
+/// The node command to use instead, if the new attributes would create, end or redirect a guest node.
+fn better_command(given: &Pairs, current: &BTreeMap<String, String>) -> Option<GuestReport> {
+    let is_guest = current.contains_key("remote-node");
+    if !is_guest && given.has("remote-node") {
+        return Some(GuestReport::UseAddGuest);
     }
-    let known = [("remote-node", name), ("remote-addr", address)];
-    let changed: Vec<(&str, &String)> =
-        known.into_iter().filter_map(|(key, new)| Some((new?, current.get(key)?))).collect();
-    if changed.iter().any(|(new, old)| new != old) {
-        if changed.iter().any(|(new, _)| new.is_empty()) {
-            reports.push(Report::forceable(GuestReport::UseRemoveGuest { resource_id: None }));
-        } else if current.contains_key("remote-node") {
-            reports.push(Report::forceable(GuestReport::UseRemoveAndAddGuest));
-        }
-    }
-    // Without `remote-addr`, the node's name has been its address.
-    let had_name = current.get("remote-node").is_some_and(|name| !name.is_empty());
-    if had_name && !current.contains_key("remote-addr") && address.is_some_and(|address| !address.is_empty())
-    {
-        reports.push(Report::forceable(GuestReport::UseRemoveAndAddGuest));
+
+    let changed = ["remote-node", "remote-addr"]
+        .map(|key| given.value(key).filter(|value| *value != current.get(key).map_or("", String::as_str)));
+    match changed {
+        [None, None] => None,
+        [Some(""), _] | [_, Some("")] => Some(GuestReport::UseRemoveGuest { resource_id: None }),
+        _ => is_guest.then_some(GuestReport::UseRemoveAndAddGuest),
     }
 }
 
