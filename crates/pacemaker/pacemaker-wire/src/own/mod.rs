@@ -7,6 +7,7 @@
 pub mod attributes;
 pub mod cib;
 pub mod controller;
+pub mod events;
 pub mod fencer;
 mod field;
 pub mod remote;
