@@ -56,8 +56,8 @@ pub fn rule(data: &[u8]) {
 pub fn events(data: &[u8]) {
     let Some(text) = text(data) else { return };
     let entries = event_log::in_order(text.lines().filter_map(event_log::Entry::read).collect());
-    for incident in event_log::incident::find(&entries, true) {
-        assert!(!incident.headline(0).contains('\n'));
+    for row in event_log::incident::legacy::convert(&entries, true) {
+        assert!(!row.incident.headline(0).contains('\n'));
     }
 }
 

@@ -41,6 +41,7 @@ pub mod node;
 pub mod notification;
 mod paths;
 pub mod pcsd;
+mod planned_stops;
 pub mod platform;
 mod procedure;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]

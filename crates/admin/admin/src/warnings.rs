@@ -104,6 +104,14 @@ pub fn list(env: &mut Env<'_>) -> Result<Listing, Error> {
         snapshot.warnings.iter().map(|warning| (warning.key(), warning.to_string())).collect();
     let devices = crate::status::risky_devices(&cib).into_iter();
     active.extend(devices.map(|key| (Some(key.clone()), key.topic.about().to_string())));
+
+    // The health of a CIB file says nothing about a cluster.
+    for problem in snapshot.health.problems.iter().filter(|_| env.store.is_live()) {
+        let key = snapshot::health::accepted::key(problem).and_then(|key| key.parse().ok());
+        if key.is_some() && active.iter().all(|(known, _)| *known != key) {
+            active.push((key, problem.to_string()));
+        }
+    }
     Ok(Listing { active, silenced: snapshot.silenced })
 }
 
@@ -137,14 +145,24 @@ fn checked(doc: &Document, text: &str) -> Result<Key, Error> {
 }
 
 fn store(doc: &mut Document, keys: &BTreeSet<String>) -> Result<(), Error> {
+    store_words(doc, SET_ID, PROPERTY, keys)
+}
+
+/// Sets one of Relevo's own properties, or removes it if there are no words.
+pub(crate) fn store_words(
+    doc: &mut Document,
+    set_id: &str,
+    property: &str,
+    words: &BTreeSet<String>,
+) -> Result<(), Error> {
     let section = doc.root_element().path(&["configuration", "crm_config"]);
     let section = section.ok_or_else(|| Error::failed(WarningsReport::NoSection))?;
-    let value = keys.iter().map(String::as_str).collect::<Vec<_>>().join(" ");
-    let holder = nvset::sets(section, SetKind::ClusterProperties).find(|set| set.pair(PROPERTY).is_some());
+    let value = words.iter().map(String::as_str).collect::<Vec<_>>().join(" ");
+    let holder = nvset::sets(section, SetKind::ClusterProperties).find(|set| set.pair(property).is_some());
     let (section, holder) = (section.id(), holder.map(nvset::NvSet::node));
     match holder {
         Some(set) => {
-            nvset::set_pair(doc, set, PROPERTY, &value);
+            nvset::set_pair(doc, set, property, &value);
             let is_first = properties::first_set(doc).is_some_and(|first| first.id() == set);
             if !is_first && doc.child_elements(set).is_empty() {
                 doc.remove(set);
@@ -156,8 +174,8 @@ fn store(doc: &mut Document, keys: &BTreeSet<String>) -> Result<(), Error> {
                 let id = id::unique(doc, FIRST_SET_ID);
                 nvset::append_with_id(doc, section, SetKind::ClusterProperties, &id, &[]);
             }
-            let id = id::unique(doc, SET_ID);
-            nvset::append_with_id(doc, section, SetKind::ClusterProperties, &id, &[(PROPERTY, &value)]);
+            let id = id::unique(doc, set_id);
+            nvset::append_with_id(doc, section, SetKind::ClusterProperties, &id, &[(property, &value)]);
         }
     }
     Ok(())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use base::ExitCode;
 use serde_json::json;
 use snapshot::health::{Health, Level};
-use snapshot::{Snapshot, incidents, live, log_files};
+use snapshot::{Snapshot, incidents, live};
 
 use crate::definition::{Command, Form, JSON, Opt};
 use crate::{Call, Exit, err, out};
@@ -34,16 +34,16 @@ fn run(call: &Call) -> Exit {
     // crm_mon explains why there is no cluster.
     let is_live =
         pacemaker_client::Place::chosen(None).is_ok_and(|place| place == pacemaker_client::Place::Live);
-    let log = log_files::latest();
-    let cib = is_live.then(|| live::connect("relevo status", "").ok()).flatten().map(|overview| overview.cib);
-    let fence_race = cib.as_ref().and_then(crate::warnings::fence_race);
-    if let Some(Ok(health)) = cib.map(|cib| live::health(cib, &log)) {
-        let now_ms = incidents::now_ms();
+    let published = incidents::Published::read();
+    if is_live
+        && let Ok(overview) = live::connect("relevo status", "")
+        && let Ok(health) = live::health(overview.cib.clone(), published.facts.clone())
+    {
         out(&format!("Health: {}", health.summary()));
-        for line in incidents::status_lines(&incidents::current(&log, now_ms), now_ms) {
+        for line in addresses(&health).into_iter().chain(published.status_lines()) {
             out(&line);
         }
-        if let Some(warning) = fence_race {
+        if let Some(warning) = crate::warnings::fence_race(&overview.cib) {
             out(&warning);
         }
         for lost in pacemaker_client::lost_changes() {
@@ -52,23 +52,41 @@ fn run(call: &Call) -> Exit {
             out(&format!("Warning: {warning}"));
         }
         out("");
+
+        if !health.helpers.is_empty() {
+            sys::out!("{}", admin::status::without_helpers(&overview, &health));
+            return Ok(ExitCode::OK);
+        }
     }
     Ok(ExitCode(tools::crm_mon(vec!["--one-shot".into(), "--inactive".into()])))
 }
 
-fn health(log: &[event_log::Entry]) -> Result<Health, (Level, String)> {
+/// One line for each virtual IP.
+fn addresses(health: &Health) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (id, primitive) in &health.primitives {
+        let (Some(address), Some(level)) = (&primitive.place.address, health.services.get(id)) else {
+            continue;
+        };
+        let nodes = primitive.place.nodes.join(", ");
+        let place = if nodes.is_empty() { nodes } else { format!(", on {nodes}") };
+        lines.push(event_log::one_line(&format!("Virtual IP {address} ({id}): {}{place}", level.name())));
+    }
+    lines
+}
+
+fn health() -> Result<Health, (Level, String)> {
     let overview = live::connect("relevo status", "").map_err(|error| match error {
         pacemaker_client::Error::NotConnected => {
             (Level::Down, "the cluster is not running on this node".into())
         }
         other => (Level::Unknown, other.to_string()),
     })?;
-    live::health(overview.cib, log).map_err(|error| (Level::Unknown, error.to_string()))
+    live::health(overview.cib, incidents::facts()).map_err(|error| (Level::Unknown, error.to_string()))
 }
 
 fn check() -> ExitCode {
-    let (level, text) =
-        health(&log_files::latest()).map_or_else(|error| error, |it| (it.level, it.summary()));
+    let (level, text) = health().map_or_else(|error| error, |it| (it.level, it.summary()));
     let (status, word) = match level {
         Level::Ok | Level::Stopped => (0, "OK"),
         Level::Degraded => (1, "WARNING"),

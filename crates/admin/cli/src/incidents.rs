@@ -2,7 +2,7 @@
 
 use base::ExitCode;
 use event_log::Entry;
-use event_log::incident::{self, Incident};
+use event_log::incident::{Incident, State};
 use jiff::{Timestamp, tz::TimeZone};
 use serde_json::json;
 use snapshot::incidents::{now_ms, zoned_time};
@@ -66,35 +66,40 @@ pub(crate) fn masked_log(cib: Option<&Document>) -> std::io::Result<Vec<Entry>> 
 
 fn show(request: &Request) -> Result<(), (ExitCode, String)> {
     let cib = snapshot::live::connect("relevo incidents", "").ok().map(|overview| overview.cib);
-    let entries = masked_log(cib.as_ref())
-        .map_err(|error| (ExitCode::NOPERM, format!("cannot read the event log: {error}. Run it as root")))?;
-    if entries.is_empty() {
+    // The log supplies only the timeline, and fewer users may read it.
+    let log = masked_log(cib.as_ref());
+    let entries = log.as_deref().unwrap_or_default();
+    let mut all = snapshot::incidents::all(entries, cib.is_some())
+        .map_err(|error| (ExitCode::NOPERM, format!("the incidents are unknown: {error}. Run it as root")))?;
+    if log.is_ok() && entries.is_empty() && all.is_empty() {
         return Err((
             ExitCode::NOSUCH,
             "this host has no event log. Run this command on a cluster node".into(),
         ));
     }
-    let mut all = incident::find(&entries, cib.is_some());
+
     all.retain(|it| it.is_open() || (!request.only_open && Some(it.updated_ms) >= request.since_ms));
     let Some(id) = &request.id else {
         list(&all, request.is_json);
         return Ok(());
     };
     let missing = || (ExitCode::NOSUCH, format!("there is no incident '{id}' (relevo incidents lists them)"));
-    // The status reads only the end of the log, and knows a long incident by the id of a later entry.
-    let has_entry = |it: &&Incident| it.entries.iter().any(|index| entries[*index].id.as_ref() == Some(id));
-    let incident = all
-        .iter()
-        .rfind(|it| id == "last" || it.id == *id)
-        .or_else(|| all.iter().rfind(has_entry))
-        .ok_or_else(missing)?;
+    // The view of a node that was cut off only accompanies the incident of the others.
+    let is_secondary = |it: &Incident| it.state == State::Unobserved && it.observer.is_some();
+    let incident =
+        all.iter().rfind(|it| it.id == *id || (id == "last" && !is_secondary(it))).ok_or_else(missing)?;
+    if let Err(error) = &log {
+        err(&format!(
+            "relevo incidents: the timeline is omitted, because the event log cannot be read: {error}"
+        ));
+    }
     if request.is_json {
         let mut data = json!(incident);
-        let timeline = incident.timeline(&entries).into_iter();
+        let timeline = incident.timeline(entries).into_iter();
         data["timeline"] = timeline.map(|(at_ms, text)| json!({"at_ms": at_ms, "text": text})).collect();
         out_json(data);
     } else {
-        sys::out!("{}", incident.report(&entries, now_ms(), &zoned_time));
+        sys::out!("{}", incident.report(entries, now_ms(), &zoned_time));
     }
     Ok(())
 }

@@ -88,7 +88,7 @@ fn why(call: &Call) -> Exit {
 
     let args = simulate::why::Args {
         resource: call.operands.first().cloned(),
-        facts: snapshot::health::Facts::of(&snapshot::log_files::latest()),
+        facts: snapshot::incidents::facts(),
         mask: snapshot::secrets::masked,
         file: call.parsed(XML_FILE)?,
         json: call.is_json(),

@@ -6,7 +6,7 @@ use std::io;
 
 use base::{FenceAction, Role};
 use event_log::history::{Current, History};
-use event_log::incident::{self, Incident};
+use event_log::incident::Incident;
 use event_log::{Entry, Formatter};
 
 use crate::{Change, Collection, Event, EventKind, Snapshot, State, events, log_files};
@@ -27,22 +27,24 @@ impl EventLog {
     /// # Errors
     /// If the files are not readable.
     pub fn read(snapshot: Option<&Snapshot>) -> io::Result<EventLog> {
-        Ok(EventLog::new(&event_log::in_order(log_files::entries()?), snapshot))
+        let entries = event_log::in_order(log_files::entries()?);
+        let incidents = crate::incidents::all(&entries, snapshot.is_some())?;
+        Ok(EventLog::new(entries, incidents, snapshot))
     }
 
-    pub fn new(entries: &[Entry], snapshot: Option<&Snapshot>) -> EventLog {
+    pub fn new(entries: Vec<Entry>, incidents: Vec<Incident>, snapshot: Option<&Snapshot>) -> EventLog {
         let mut formatter = Formatter::default();
         EventLog {
             events: entries.iter().map(|entry| events::of_entry(entry, &formatter.track(entry))).collect(),
-            entries: entries.to_vec(),
-            incidents: incident::find(entries, snapshot.is_some()),
-            history: History::new(entries, snapshot.map(|it| current(it, false)).as_ref()),
+            history: History::new(&entries, &incidents, snapshot.map(|it| current(it, false)).as_ref()),
+            entries,
+            incidents,
         }
     }
 
     /// The history that also has the checks and other helpers of virtual IPs.
     pub fn history_with_helpers(&self, snapshot: Option<&Snapshot>) -> History {
-        History::new(&self.entries, snapshot.map(|it| current(it, true)).as_ref())
+        History::new(&self.entries, &self.incidents, snapshot.map(|it| current(it, true)).as_ref())
     }
 }
 

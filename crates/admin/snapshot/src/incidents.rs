@@ -1,11 +1,18 @@
-//! Incidents in the status of the cluster.
+//! Reads the incidents that the daemon has stored, and formats them for the status.
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
 
 use base::iso8601::Zone;
 use event_log::history::{duration, primitive_id};
-use event_log::incident::{self, Incident};
+use event_log::incident::table::Table;
+use event_log::incident::{self, Incident, State, legacy};
 use event_log::{Entry, Event, one_line};
+use health::Facts;
+use health::incidents::{CURRENT_FILE, DIRECTORY, FACTS_FILE, TABLE_FILE};
+use serde::de::DeserializeOwned;
 
-use crate::Resource;
+use crate::{Resource, log_files};
 
 /// The most open incidents that `pcs status` shows, and the lines of an agent's errors for each.
 const SHOWN_MAX: usize = 5;
@@ -24,13 +31,87 @@ pub fn zoned_time(at_ms: i64) -> String {
     }
 }
 
-/// The open incidents of a running cluster, and a recent one.
-pub fn current(entries: &[Entry], now_ms: i64) -> Vec<Incident> {
-    incident::current(incident::find(entries, true), now_ms)
+/// `None` if the file does not exist.
+fn read<T: DeserializeOwned>(directory: &str, name: &str) -> io::Result<Option<T>> {
+    match std::fs::read(Path::new(directory).join(name)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        other => Ok(Some(serde_json::from_slice(&other?)?)),
+    }
 }
 
-/// The lines for those incidents in `pcs status`.
-pub fn status_lines(incidents: &[Incident], now_ms: i64) -> Vec<String> {
+/// What the daemon knows about the health. If it cannot be read, the health is unknown.
+pub fn facts() -> Facts {
+    read(DIRECTORY, FACTS_FILE).map(Option::unwrap_or_default).unwrap_or_else(|error| {
+        let mut facts = Facts::default();
+        facts.error = Some(error.to_string());
+        facts
+    })
+}
+
+/// What the daemon of this node says about the present.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Published {
+    pub facts: Facts,
+    /// The open incidents and the last one.
+    pub table: Table,
+    /// This user cannot read the table.
+    pub is_hidden: bool,
+}
+
+impl Published {
+    pub fn read() -> Published {
+        let table = read(DIRECTORY, CURRENT_FILE);
+        Published {
+            facts: facts(),
+            is_hidden: table.is_err(),
+            table: table.ok().flatten().unwrap_or_default(),
+        }
+    }
+
+    /// For a user from whom ACLs may hide a resource.
+    pub fn hide(&mut self) {
+        self.table = Table::default();
+        self.is_hidden = true;
+    }
+
+    /// The open incidents, newest first, and a recent one.
+    pub fn current(&self, now_ms: i64) -> Vec<Incident> {
+        incident::current(self.table.incidents(), now_ms)
+    }
+
+    /// The lines for those incidents in `pcs status`.
+    pub fn status_lines(&self) -> Vec<String> {
+        if self.is_hidden {
+            return vec!["Incidents: unknown, because this user cannot read them".into()];
+        }
+        status_lines(&self.current(now_ms()), now_ms())
+    }
+}
+
+/// All incidents, oldest first, with their timelines in `entries`. Unless the cluster runs on this node, none is known to be
+/// open.
+///
+/// # Errors
+/// If the table is not readable.
+pub fn all(entries: &[Entry], is_running: bool) -> io::Result<Vec<Incident>> {
+    let mut table = read(DIRECTORY, TABLE_FILE)?;
+    if table.is_none() {
+        table = read(log_files::DIRECTORY, TABLE_FILE)?;
+    }
+    // Only a daemon of an earlier release has run here so far.
+    let mut all = table
+        .unwrap_or_else(|| Table { rows: legacy::convert(entries, is_running), ..Table::default() })
+        .incidents();
+
+    incident::locate(&mut all, entries);
+    for incident in all.iter_mut().filter(|it| it.is_open() && !is_running) {
+        incident.observer = None;
+        incident.end(State::Unobserved, incident.updated_ms);
+    }
+    Ok(all)
+}
+
+fn status_lines(incidents: &[Incident], now_ms: i64) -> Vec<String> {
     let age = |at_ms: i64| duration(u64::try_from(now_ms.saturating_sub(at_ms)).unwrap_or(0));
     let (open, ended): (Vec<_>, Vec<_>) = incidents.iter().partition(|incident| incident.is_open());
     let mut lines = Vec::new();

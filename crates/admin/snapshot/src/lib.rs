@@ -19,6 +19,7 @@ mod risks;
 pub mod secrets;
 mod warnings;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
@@ -27,10 +28,10 @@ use cib_model::nvset::{self, NvSet, SetKind};
 use cib_model::secrets::Secrets;
 pub use constraints::{Constraint, Kind, Member};
 use event_log::incident::Incident;
-use event_log::notification::Target;
+use event_log::notification::{Attempt, Target};
 pub use events::{Change, Event, EventKind};
 pub use health;
-use health::{Facts, Health};
+use health::{Health, Trials};
 pub use missing_agents::MissingAgent;
 pub use nodes::{Link, Node, NodeKind, NodeState};
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
@@ -79,6 +80,11 @@ pub struct Snapshot {
     pub events: Vec<Event>,
     /// The open incidents, newest first, and then the last one if it is recent.
     pub incidents: Vec<Incident>,
+    /// This user cannot read the incidents, so the list is empty.
+    pub are_incidents_unknown: bool,
+    /// The latest attempt to notify each target, with its Unix time in ms.
+    #[serde(skip)]
+    pub last_attempts: BTreeMap<String, (i64, Attempt)>,
     /// Their channels have secrets.
     #[serde(skip)]
     pub notification_targets: Vec<Target>,
@@ -191,6 +197,7 @@ pub struct Outside {
     pub stays_off: Option<String>,
     /// This node's event log. Only for users who may read the whole CIB.
     pub log_entries: Vec<event_log::Entry>,
+    pub published: incidents::Published,
     /// The discarded configuration changes that this node has saved.
     pub lost_changes: Vec<pacemaker_client::LostChanges>,
     /// The caller does not read the health, so the scheduler need not be run for it.
@@ -254,7 +261,9 @@ impl Snapshot {
             constraints: constraints::all(configuration),
             levels: levels(configuration),
             events: events::all(&cluster, &fencing, &outside.log_entries),
-            incidents: incidents::current(&outside.log_entries, outside.now_s.saturating_mul(1_000)),
+            are_incidents_unknown: outside.published.is_hidden,
+            last_attempts: outside.published.table.attempts.clone(),
+            incidents: outside.published.current(outside.now_s.saturating_mul(1_000)),
             notification_targets: Target::all(cib),
             protection: status::protection::observed(&cluster, &fencing),
             warnings: Vec::new(),
@@ -268,6 +277,7 @@ impl Snapshot {
         };
         snapshot.properties.retain(|(name, _)| name != silenced::PROPERTY);
         incidents::add_agent_errors(&mut snapshot.resources, &outside.log_entries);
+        let trials = Trials::new(&cluster);
         let mut of_placement = Vec::new();
         if !outside.omits_health
             || resources::wants_reasons(&snapshot.resources)
@@ -275,7 +285,9 @@ impl Snapshot {
             || warnings::may_reach_colocation_limit(&snapshot)
         {
             let decision = schedule(cib.clone(), &options)?;
-            snapshot.health = Health::of(&decision, &Facts::of(&outside.log_entries));
+            let mut facts = outside.published.facts.clone();
+            facts.fencing_gap = status::protection::fencing_gap(&cluster);
+            snapshot.health = Health::with_trials(&decision, &facts, &trials);
             resources::give_reasons(&mut snapshot.resources, &decision);
             resources::give_health(&mut snapshot.resources, &snapshot.health);
             of_placement = warnings::displaced(&decision);
@@ -290,7 +302,7 @@ impl Snapshot {
         if snapshot.resources.iter().all(|resource| resource.collection != Collection::Promotable) {
             snapshot.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
         }
-        snapshot.warnings.extend(risks::all(&snapshot, cib, &options));
+        snapshot.warnings.extend(risks::all(&snapshot, cib, &trials));
         snapshot.warnings.extend(warnings::failed_notifications(&snapshot, outside));
         warnings::drop_consequences(&mut snapshot.warnings);
         snapshot.warnings.sort_by_key(|warning| warning.weight != Weight::Serious);

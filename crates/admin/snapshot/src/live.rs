@@ -11,6 +11,7 @@ use corosync_conf::{Section, Syntax};
 use health::Health;
 use pacemaker_client::{Error, Overview, Place};
 
+use crate::incidents::Published;
 use crate::{Host, Link, Outside, RingSettings, Votes};
 
 /// The client name that the fencer sees.
@@ -31,6 +32,7 @@ pub struct Facts {
     pub starts_at_boot: Option<bool>,
     pub fencing: status::fencing::Known,
     pub log_entries: Vec<event_log::Entry>,
+    pub published: Published,
 }
 
 impl Facts {
@@ -46,6 +48,7 @@ impl Facts {
             stays_off: (self.starts_at_boot == Some(false)).then(|| self.here.clone()),
             fencing: self.fencing.clone(),
             log_entries: self.log_entries.clone(),
+            published: self.published.clone(),
             lost_changes: pacemaker_client::lost_changes(),
             omits_health: false,
         }
@@ -62,15 +65,16 @@ pub fn fence_race(cib: &xml::Document) -> Option<crate::Warning> {
     (!warning.is_silenced(&status::silenced::Silenced::of(cib))).then_some(warning)
 }
 
-/// The health of the cluster with this CIB and this end of the event log.
+/// The health of the cluster with this CIB and these facts of the daemon.
 ///
 /// # Errors
 /// If the document is not a supported CIB.
-pub fn health(cib: xml::Document, log: &[event_log::Entry]) -> Result<Health, scheduler::Error> {
+pub fn health(cib: xml::Document, mut facts: health::Facts) -> Result<Health, scheduler::Error> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
     let settings = scheduler::Settings { now_s: sys::clock::now_s(), zone, ..Default::default() };
     let schedule = scheduler::schedule(crate::secrets::masked(cib.into()), &settings)?;
-    Ok(Health::of(&schedule, &health::Facts::of(log)))
+    facts.fencing_gap = status::protection::fencing_gap(&schedule.state);
+    Ok(Health::of(&schedule, &facts))
 }
 
 /// The kernel's name of this host.
@@ -159,7 +163,18 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
     let log_entries = if overview.is_some() { crate::log_files::latest() } else { Vec::new() };
     let cluster_name = conf.cluster_name().unwrap_or_default().to_string();
     let ring = Some(RingSettings::of(&conf));
-    Some(Facts { cluster_name, nodes, hosts, here, votes, ring, starts_at_boot: None, fencing, log_entries })
+    Some(Facts {
+        cluster_name,
+        nodes,
+        hosts,
+        here,
+        votes,
+        ring,
+        starts_at_boot: None,
+        fencing,
+        log_entries,
+        published: Published::read(),
+    })
 }
 
 /// The CIB as this user may see it, or all of it if `user` is empty. The connection stays open.

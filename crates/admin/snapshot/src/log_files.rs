@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use event_log::Entry;
 
-const DIRECTORIES: [&str; 2] = ["/var/lib/pacemaker/story", event_log::OVERFLOW_DIRECTORY];
+pub(crate) const DIRECTORY: &str = "/var/lib/pacemaker/story";
+const DIRECTORIES: [&str; 2] = [DIRECTORY, event_log::OVERFLOW_DIRECTORY];
 const NAMES: [&str; 2] = ["story.old.jsonl", "story.jsonl"];
 
 /// How many bytes a snapshot reads: about 1,500 entries.

@@ -4,19 +4,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use scheduler::{Settings, schedule};
+use health::Trials;
 use simulate::why::ReasonKind;
 use simulate::why::reason::Failure;
 use status::Remedy;
-use xml::{Document, Element, NodeId};
+use xml::{Document, Element};
 
 use crate::missing_agents::{self, MissingAgent};
 use crate::warnings::{Obstacle, Warning, WarningKind};
 use crate::{Collection, NodeKind, NodeState, Operation, Resource, Snapshot, State};
 
-/// The limit of nodes × nodes × resources for the failover check, beyond which a status would take too long. `relevo
-/// what-if` has no limit.
-const SIZE_MAX: usize = 4_000;
 /// An operation that has used this percentage of its timeout will eventually exceed it.
 const SHARE_MAX: u64 = 75;
 /// Shorter durations, in ms, are too noisy to judge.
@@ -24,12 +21,12 @@ const SHORT_MS: u64 = 2_000;
 /// The default operation timeout, in ms.
 const TIMEOUT_MS: u64 = 20_000;
 
-pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, options: &Settings) -> Vec<Warning> {
+pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, trials: &Trials<'_>) -> Vec<Warning> {
     let mut found = Vec::new();
     let mut missing_agents = missing_agents::all(snapshot, cib.root_element());
     if !snapshot.is_maintenance && snapshot.has_quorum {
         found.extend(quorum(snapshot));
-        found.extend(failover_risks(snapshot, cib, options, &mut missing_agents));
+        found.extend(failover_risks(snapshot, cib, trials, &mut missing_agents));
     }
     found.extend(missing_agents.into_iter().map(Warning::from));
     found.extend(times(snapshot, cib.root_element()));
@@ -50,7 +47,7 @@ fn quorum(snapshot: &Snapshot) -> Option<Warning> {
 fn failover_risks(
     snapshot: &Snapshot,
     cib: &Arc<Document>,
-    options: &Settings,
+    trials: &Trials<'_>,
     missing_agents: &mut Vec<MissingAgent>,
 ) -> Vec<Warning> {
     let usable: Vec<&str> =
@@ -73,21 +70,20 @@ fn failover_risks(
             _ => None,
         })
         .collect();
-    let size = usable.len() * usable.len() * primitives.len();
+
     // Nothing can start until a joining node has been probed, which is no lasting risk.
     let is_joining = snapshot.nodes.iter().any(|node| node.state == NodeState::Pending);
-    if usable.len() < 2 || size > SIZE_MAX || is_joining {
+    if usable.len() < 2 || is_joining {
         return Vec::new();
     }
     let mut found = Vec::new();
     for node in usable {
         let here: Vec<&str> = services.iter().filter(|(_, on)| *on == node).map(|(id, _)| *id).collect();
-        let without = if here.is_empty() { None } else { without(cib, node) };
-
-        let Some(decision) = without.and_then(|cib| schedule(cib, options).ok()) else { continue };
+        let trial = if here.is_empty() { None } else { trials.without(node) };
+        let Some(trial) = trial else { continue };
         let mut obstacles: Vec<(&str, (Obstacle, Option<Remedy>))> = Vec::new();
         for id in here {
-            let Some(reason) = simulate::why::obstacle(&decision, id) else { continue };
+            let Some(reason) = simulate::why::obstacle(&trial.schedule, id) else { continue };
             // A missing agent explains the failure that it causes, and is then not reported a second time.
             let may_be_agent = matches!(
                 reason.kind,
@@ -139,21 +135,6 @@ pub(crate) fn first_cause<'a, R>(
     }
     // The dependencies form a loop, which has no root.
     reason
-}
-
-/// The CIB after this node has failed and been fenced.
-fn without(cib: &Document, node: &str) -> Option<Document> {
-    let mut cib = cib.clone();
-    let status = cib.child(cib.root(), "status")?;
-    let is_meant = |id: &NodeId| cib.attr(*id, "uname") == Some(node);
-    let state = cib.child_elements(status).into_iter().find(is_meant)?;
-    for part in cib.child_elements(state) {
-        cib.remove(part);
-    }
-    for (name, value) in [("in_ccm", "false"), ("crmd", "offline"), ("join", "down"), ("expected", "down")] {
-        cib.set_attr(state, name, value);
-    }
-    Some(cib)
 }
 
 /// The operations whose last run took most of their timeout.

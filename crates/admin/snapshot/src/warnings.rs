@@ -426,7 +426,7 @@ fn unmanaged(resources: &[Resource], found: &mut Vec<Warning>) {
 pub(crate) fn failed_notifications(snapshot: &Snapshot, outside: &Outside) -> Vec<Warning> {
     const DAY_S: i64 = 86_400;
     let failed = snapshot.notification_targets.iter().filter_map(|target| {
-        let (at_ms, attempt) = target.last_attempt(&outside.log_entries)?;
+        let (at_ms, attempt) = snapshot.last_attempts.get(&target.id)?;
         let reason = attempt.failure.clone().filter(|_| outside.now_s - at_ms / 1_000 < DAY_S)?;
         let kind = WarningKind::NotificationFailed { target: target.id.clone(), reason };
         Some(Warning::notice(kind, Remedy::TestNotification(target.id.clone())))

@@ -228,6 +228,12 @@ pub fn protection(cluster: &ClusterState) -> Option<Protection> {
     }))
 }
 
+/// Why a node could not be fenced, although fencing is enabled and has devices.
+pub fn fencing_gap(cluster: &ClusterState) -> Option<String> {
+    let verdict = protection(cluster)?.verdict;
+    matches!(verdict, Verdict::Unfenceable { .. } | Verdict::DeviceFailed { .. }).then(|| verdict.to_string())
+}
+
 fn has_watchdogs(cluster: &ClusterState) -> bool {
     cluster.config.options.text("have-watchdog").unwrap_or_default().eq_ignore_ascii_case("true")
         && !matches!(

@@ -16,6 +16,7 @@ pub enum Topic {
     Boot,
     Clocks,
     ColocationLimit,
+    Degraded,
     Displaced,
     FenceAction,
     FenceAgents,
@@ -25,11 +26,13 @@ pub enum Topic {
     LastVote,
     LeftOver,
     Network,
+    Node,
     NoSurvivor,
     Password,
     Pcsd,
     Protection,
     ShortTimeout,
+    Unfenceable,
     Unmanaged,
 }
 
@@ -42,11 +45,12 @@ pub enum Scope {
 }
 
 impl Topic {
-    pub const ALL: [Topic; 19] = [
+    pub const ALL: [Topic; 22] = [
         Self::AgentMissing,
         Self::Boot,
         Self::Clocks,
         Self::ColocationLimit,
+        Self::Degraded,
         Self::Displaced,
         Self::FenceAction,
         Self::FenceAgents,
@@ -56,11 +60,13 @@ impl Topic {
         Self::LastVote,
         Self::LeftOver,
         Self::Network,
+        Self::Node,
         Self::NoSurvivor,
         Self::Password,
         Self::Pcsd,
         Self::Protection,
         Self::ShortTimeout,
+        Self::Unfenceable,
         Self::Unmanaged,
     ];
 
@@ -71,6 +77,7 @@ impl Topic {
             Self::Boot => ("boot", Node, "Cluster services are not enabled at boot"),
             Self::Clocks => ("clocks", Node, "A node's clock differs from the others"),
             Self::ColocationLimit => ("colocations", Resource, "Colocations form too many chains to follow"),
+            Self::Degraded => ("degraded", Resource, "A resource works, but is degraded"),
             Self::Displaced => ("displaced", Resource, "A resource is not on its preferred node"),
             Self::FenceAction => ("fence-action", Resource, "A fence device has the 'action' option"),
             Self::FenceAgents => ("fence-agents", Node, "No fence agents are installed"),
@@ -80,11 +87,13 @@ impl Topic {
             Self::LastVote => ("last-vote", Cluster, "One more node failure would cost quorum"),
             Self::LeftOver => ("left-over", Resource, "A manual move or ban has left a constraint"),
             Self::Network => ("network", Node, "systemd-networkd may remove virtual IPs"),
+            Self::Node => ("node", Node, "A node is offline or unhealthy, or has a bad link or disk"),
             Self::NoSurvivor => ("no-survivor", Resource, "A resource cannot fail over"),
             Self::Password => ("password", Node, "hacluster has no password"),
             Self::Pcsd => ("pcsd", Node, "pcsd is not running or not authenticated"),
             Self::Protection => ("protection", Cluster, "Fencing is disabled"),
             Self::ShortTimeout => ("short-timeout", Resource, "An operation came close to its timeout"),
+            Self::Unfenceable => ("unfenceable", Cluster, "A node cannot be fenced"),
             Self::Unmanaged => ("unmanaged", Resource, "A resource is not managed"),
         }
     }

@@ -2,7 +2,7 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use snapshot::health::Level;
-use snapshot::{Snapshot, State, WarningKind};
+use snapshot::{Snapshot, WarningKind};
 
 use crate::components::{act_on, pill};
 use crate::language::say;
@@ -66,6 +66,11 @@ pub fn document(
 /// The part of the page that is updated live.
 pub fn live(state: &ClusterState, view: &View, viewer: &Viewer) -> String {
     content(state, view, viewer, None, None).into_string()
+}
+
+/// A view without the page around it.
+pub fn view_alone(state: &ClusterState, view: &View, viewer: &Viewer) -> String {
+    views::render(state, view, viewer).into_string()
 }
 
 fn content(
@@ -168,35 +173,15 @@ fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-/// The cluster's problems, or else that it has none. Every page shows them.
+/// The cluster's health, and the state of its quorum, nodes and fencing. Every page shows them.
 fn summary(l: Language, snapshot: &Snapshot) -> Markup {
-    let services = views::services(snapshot);
-    let enabled = || services.iter().filter(|one| one.health != Some(Level::Stopped));
-    let (all, down) = (
-        enabled().count(),
-        enabled()
-            .filter(|one| {
-                one.is_in_trouble() || (one.state == State::Running && one.health == Some(Level::Down))
-            })
-            .count(),
-    );
+    let (tone, verdict) = crate::phrases::health(l, snapshot.health.level);
     let nodes = || snapshot.nodes.iter().filter(|node| node.bundle.is_none());
     let (nodes, offline) = (nodes().count(), nodes().filter(|node| !node.state.is_there()).count());
     html! {
+        span.wide-only[snapshot.health.level == Level::Ok] { (pill(tone, verdict)) }
         @if !snapshot.has_quorum { (pill(Tone::Bad, l.say("No quorum", "Sin quórum"))) }
         @if offline > 0 { (pill(Tone::Warn, &say!(l, "{offline} of {nodes} nodes offline", "{offline} de {nodes} nodos fuera de línea"))) }
-        @if down > 0 {
-            (pill(Tone::Bad, &say!(l, "Resources down: {down}", "Recursos caídos: {down}")))
-        } @else if snapshot.incidents.iter().any(|incident| incident.is_open()) {
-            (pill(Tone::Bad, l.say("Open incident", "Incidente abierto")))
-        } @else if enabled().any(|one| one.state != State::Running || !one.unclean_places.is_empty()) {
-            span.wide-only { (pill(Tone::Busy, l.say("Resources in transition", "Recursos en transición"))) }
-        } @else if snapshot.health.level > Level::Ok {
-            @let (tone, text) = crate::phrases::health(l, snapshot.health.level);
-            span.wide-only { (pill(tone, text)) }
-        } @else if all > 0 {
-            span.wide-only { (pill(Tone::Good, l.say("Resources OK", "Recursos OK"))) }
-        }
         @if views::is_fencing_failing(snapshot) {
             (pill(Tone::Bad, l.say("Fencing is failing", "El fencing falla")))
         } @else if snapshot.warnings.iter().any(|warning| matches!(warning.kind, WarningKind::Unprotected(_))) {

@@ -32,7 +32,7 @@ pub use form::Form;
 pub use graph::prepare_graph;
 pub use job::{Job, Progress};
 pub use language::Language;
-pub use layout::{Sheet, document, live, login};
+pub use layout::{Sheet, document, live, login, view_alone};
 pub use panel::{Agent, Panel, Parameter};
 pub use permits::{Draft, Permit};
 pub use revisions::{Diff, Revision, Revisions};
@@ -75,7 +75,7 @@ pub struct Stopped {
 }
 
 /// A user's permissions in `pcs_settings.conf`, and in the CIB.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Rights {
     pub write: bool,
     pub grant: bool,
@@ -91,6 +91,8 @@ pub enum Details {
     #[default]
     None,
     Events(Arc<EventLog>),
+    /// The result of [`view_alone`], from a process that had the details.
+    Rendered(String),
     Revisions(Arc<Revisions>),
     Diff(Arc<Diff>),
     NodeLog(Arc<NodeLog>),

@@ -100,7 +100,9 @@ fn details(view: &View) -> Details {
     let entries: Vec<_> = log.lines().filter_map(event_log::Entry::read).collect();
     match view {
         View::Events(_) | View::Timeline(_) | View::Incidents(_) | View::Incident(_) | View::Failover(_) => {
-            Details::Events(Arc::new(EventLog::new(&entries, Some(&running.snapshot))))
+            let rows = event_log::incident::legacy::convert(&entries, true);
+            let incidents = rows.into_iter().map(|row| row.incident).collect();
+            Details::Events(Arc::new(EventLog::new(entries, incidents, Some(&running.snapshot))))
         }
         View::Checkpoints(_) => Details::Revisions(Arc::new(Revisions {
             page: vec![revision()],
@@ -603,7 +605,7 @@ fn nothing_on_an_unclean_node_is_shown_as_started() {
         // The filter offers every state.
         let page = page(path).replace(">Started</option>", "");
         assert!(page.contains("State unknown"), "{path}: {page}");
-        for wrong in [">Started<", "chip ok", "box ok", "Resources OK", "is placed on"] {
+        for wrong in [">Started<", "chip ok", "box ok", ">Healthy<", "is placed on"] {
             assert!(!page.contains(wrong), "{path}: {wrong}: {page}");
         }
     }

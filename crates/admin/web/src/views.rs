@@ -33,6 +33,10 @@ pub(crate) use job::notices;
 
 pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
     use ClusterState::Running;
+    if let Details::Rendered(html) = &viewer.details {
+        return maud::PreEscaped(html.clone());
+    }
+
     match (view, state) {
         // These views do not need a running cluster.
         (View::Clusters, _) => clusters::render(view, viewer),

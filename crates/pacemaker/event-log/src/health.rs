@@ -1,4 +1,4 @@
-//! The terms in which health is described. The crate `health` determines it, and the DC records it in the event log.
+//! The terms in which health is described. The crate `health` determines it.
 
 use std::fmt;
 
@@ -42,7 +42,7 @@ pub enum Origin {
     /// It opens an incident.
     #[default]
     Fault,
-    /// The cluster is working on it. It keeps an incident open, but opens none.
+    /// The cluster is working on it. It keeps an incident open, and opens one only if it takes too long.
     Transition,
     /// It follows from an administrator's request, or from the absence of a node, which is a problem of its own.
     Expected,
@@ -80,6 +80,14 @@ pub enum Reason {
     FenceDeviceFailed,
     NodeOffline,
     NodeUnclean,
+    /// A health attribute or a `ping` resource keeps resources off the node.
+    NodeUnhealthy,
+    /// Fencing is enabled, but would fail.
+    Unfenceable,
+    /// The loss of one node would cost quorum.
+    LastVote,
+    /// This user may not read what the daemon has found.
+    Unreadable,
     NoQuorum,
     NoDc,
     LinkDown {
@@ -147,12 +155,15 @@ impl Problem {
             (Reason::CheckFailed { .. }, _) => {
                 format!("repair the service on {node}; relevo vip shows its checks")
             }
+            (Reason::NoFailover, _) => "relevo warnings".into(),
             (Reason::Flapping { .. }, Some(resource)) => format!("relevo events {resource}"),
             (_, Some(resource)) => format!("relevo why {resource}"),
             (Reason::NodeOffline, _) => {
-                format!("check {node} and its network; if it is to stay away: pcs node standby {node}")
+                format!(
+                    "check {node} and its network; if it is to stay away: relevo warnings silence node:{node}"
+                )
             }
-            (Reason::NoQuorum, _) => "corosync-quorumtool".into(),
+            (Reason::NoQuorum | Reason::LastVote, _) => "corosync-quorumtool".into(),
             (Reason::LinkDown { .. }, _) => format!("on {node}: corosync-cfgtool -s"),
             (Reason::DiskFull { path }, _) => format!("on {node}: df {path}"),
             _ => "pcs status --full".into(),
@@ -185,8 +196,15 @@ impl fmt::Display for Problem {
             Reason::Flapping { failures } => write!(f, "{id} keeps failing ({failures} times so far)"),
             Reason::FenceDeviceFailed => write!(f, "fence device {id} has failed"),
             Reason::NodeOffline => write!(f, "node {node} is offline"),
+            Reason::NodeUnclean if self.detail.is_some() => {
+                write!(f, "node {node} is unclean and cannot be fenced")
+            }
             Reason::NodeUnclean => write!(f, "node {node} is unclean"),
             Reason::NoQuorum => f.write_str("this partition has no quorum"),
+            Reason::NodeUnhealthy => write!(f, "node {node} is unhealthy"),
+            Reason::Unfenceable => f.write_str("fencing would fail"),
+            Reason::LastVote => f.write_str("the loss of one node would cost quorum"),
+            Reason::Unreadable => f.write_str("the daemon's findings cannot be read"),
             Reason::NoDc => f.write_str("no DC has been elected"),
             Reason::LinkDown { link, peer } => write!(f, "link {link} from {node} to {peer} is down"),
             Reason::DiskFull { path } => write!(f, "the file system of {path} on {node} is full"),

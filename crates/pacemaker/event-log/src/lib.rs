@@ -146,6 +146,7 @@ pub enum Event {
         enabled: Vec<String>,
     },
     Decided(decision::Decision),
+    /// A change of the faults. It tells the availability of failed checks, and earlier releases derive incidents from it.
     Health(health::Report),
     /// All that is wrong with a node's disks and links.
     Host {
@@ -167,7 +168,7 @@ pub enum Event {
 }
 
 impl Event {
-    /// Whether it only serves to derive incidents, and is omitted from lists of events.
+    /// Whether it only serves incidents and availability, and is omitted from lists of events.
     #[must_use]
     pub fn is_internal(&self) -> bool {
         match self {
@@ -179,18 +180,6 @@ impl Event {
             | Event::Unknown => true,
             Event::Notified(attempt) => attempt.failure.is_none(),
             _ => false,
-        }
-    }
-
-    /// Whether it may begin or worsen an incident, so that the DC reports the health after it.
-    #[must_use]
-    pub fn needs_report(&self) -> bool {
-        use decision::Occasion;
-        match self {
-            Event::Notified(_) | Event::AgentOutput { .. } => false,
-            Event::Operation { operation, .. } if operation == "probe" => false,
-            Event::Decided(decision) => !matches!(decision.occasion, Occasion::Routine | Occasion::Failure),
-            _ => self.is_failure(),
         }
     }
 

@@ -19,6 +19,8 @@ pub(crate) struct Checks {
     pub refuges: BTreeMap<String, String>,
     /// All other parts of virtual IPs.
     pub helpers: BTreeSet<String>,
+    /// The first address of the virtual IP to which each part belongs.
+    pub owners: BTreeMap<String, String>,
 }
 
 impl Checks {
@@ -30,6 +32,9 @@ impl Checks {
             checks
                 .helpers
                 .extend(others.chain(vip.checks.iter().map(|it| it.resource)).map(|it| it.id().to_string()));
+            for part in vip.members.iter().map(|(_, it)| *it).chain(vip.checks.iter().map(|it| it.resource)) {
+                checks.owners.insert(part.id().into(), vip.leader.id().into());
+            }
             checks.checked.extend(vip.parts(Part::Address).map(|address| address.id().to_string()));
 
             for (node, own) in state.nodes().filter(|(_, own)| own.is_online_and_clean()) {

@@ -1,4 +1,4 @@
-//! What health depends on, but only the event log knows.
+//! What health depends on, but the CIB lacks. The keeper of the incidents gives its facts to all nodes.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +6,9 @@ use base::FenceAction;
 use event_log::decision::Occasion;
 use event_log::history::primitive_id;
 use event_log::{Entry, Event};
+use serde::{Deserialize, Serialize};
 
-use crate::{Level, Problem, Reason};
+use crate::{Level, Problem};
 
 /// A resource is flapping after this many failures, until it has had none for [`STABLE_MS`].
 const FLAPPING_FAILURES: usize = 3;
@@ -15,47 +16,60 @@ const STABLE_MS: i64 = 300_000;
 /// Failures within this time count once: several instances or monitors have noticed one fault.
 const SIMULTANEOUS_MS: i64 = 1_000;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 enum Departure {
     Lost,
     Left,
 }
 
 /// Failures without a stable period between them.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Series {
     count: usize,
     last_ms: i64,
-    /// This node knows of them only from a report, so `last_ms` is too late.
-    is_adopted: bool,
 }
 
-#[derive(Debug, Clone, Default)]
+/// Corosync's votes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Votes {
+    pub quorum: u32,
+    /// Of each configured node, by name.
+    pub nodes: BTreeMap<String, u32>,
+    /// The votes that the quorum device casts, if one is configured.
+    pub device: Option<u32>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Facts {
+    /// `None` if they are unknown, or if the quorum shrinks as nodes leave.
+    pub votes: Option<Votes>,
+    /// Why a node could not be fenced with the present devices.
+    pub fencing_gap: Option<String>,
+    /// Why the facts are missing.
+    #[serde(skip)]
+    pub error: Option<String>,
     departures: BTreeMap<String, Departure>,
+    /// Why the last attempt to fence a node has failed.
+    failed_fencing: BTreeMap<String, String>,
     /// What each node has reported about its disks and links.
     hosts: BTreeMap<String, Vec<Problem>>,
     failures: BTreeMap<String, Series>,
 }
 
 impl Facts {
-    #[must_use]
-    pub fn of(entries: &[Entry]) -> Facts {
-        let mut facts = Facts::default();
-        for entry in entries {
-            facts.note(entry);
-        }
-        facts
-    }
-
-    pub(crate) fn note(&mut self, entry: &Entry) {
+    pub fn note(&mut self, entry: &Entry) {
         match &entry.event {
             Event::Lost { node, .. } | Event::Crashed { node } => {
                 self.departures.insert(node.clone(), Departure::Lost);
             }
-            Event::Fenced { node, action, failure: None, .. }
-                if FenceAction::parse(action) != Some(FenceAction::On) =>
-            {
+            Event::Fenced { action, .. } if FenceAction::parse(action) == Some(FenceAction::On) => {}
+            Event::Fenced { node, failure: Some(failure), .. } => {
+                self.failed_fencing.insert(node.clone(), failure.clone());
+            }
+            Event::Fenced { node, .. } => {
+                self.failed_fencing.remove(node);
                 self.departures.insert(node.clone(), Departure::Lost);
             }
             Event::Left { node } => {
@@ -63,21 +77,10 @@ impl Facts {
             }
             Event::Joined { node } => {
                 self.departures.remove(node);
+                self.failed_fencing.remove(node);
             }
-            Event::Started { .. } => *self = Facts::default(),
             Event::Host { node, faults } => {
                 self.hosts.insert(node.clone(), faults.clone());
-            }
-            Event::Health(report) => {
-                let is_reported = |id: &String| {
-                    report.faults.iter().any(|it| {
-                        matches!(it.reason, Reason::Flapping { .. }) && it.resource.as_ref() == Some(id)
-                    })
-                };
-                self.failures.retain(|id, series| !series.is_adopted || is_reported(id));
-                for fault in &report.faults {
-                    self.adopt(fault, entry.at_ms);
-                }
             }
             Event::Operation { resource, operation, failure: Some(_), .. } if operation == "monitor" => {
                 self.count_failure(primitive_id(resource), entry.at_ms);
@@ -93,35 +96,22 @@ impl Facts {
         }
     }
 
-    /// Learns from the DC's report what happened before the first entry.
-    fn adopt(&mut self, fault: &Problem, at_ms: i64) {
-        if let (Reason::Flapping { failures }, Some(id)) = (&fault.reason, &fault.resource) {
-            self.failures.entry(id.clone()).or_insert(Series {
-                count: *failures,
-                last_ms: at_ms,
-                is_adopted: true,
-            });
-        }
-
-        let Some(node) = fault.node.clone() else { return };
-        if fault.is_missing_node() {
-            self.departures.entry(node).or_insert(Departure::Lost);
-        } else if matches!(fault.reason, Reason::DiskFull { .. } | Reason::LinkDown { .. }) {
-            self.hosts.entry(node).or_insert_with(|| vec![fault.clone()]);
+    fn count_failure(&mut self, resource: &str, at_ms: i64) {
+        let series = self.failures.entry(resource.into()).or_insert(Series { count: 1, last_ms: at_ms });
+        if at_ms.saturating_sub(series.last_ms) >= SIMULTANEOUS_MS {
+            series.count = series.count.saturating_add(1);
+            series.last_ms = at_ms;
         }
     }
 
-    fn count_failure(&mut self, resource: &str, at_ms: i64) {
-        self.failures.retain(|_, series| at_ms.saturating_sub(series.last_ms) < STABLE_MS);
-        let series = self.failures.entry(resource.into()).or_insert(Series {
-            count: 1,
-            last_ms: at_ms,
-            is_adopted: false,
-        });
-        if at_ms.saturating_sub(series.last_ms) >= SIMULTANEOUS_MS {
-            series.count = series.count.saturating_add(1);
-            series.is_adopted = false;
-            series.last_ms = at_ms;
+    pub(crate) fn expire(&mut self, now_ms: i64) {
+        self.failures.retain(|_, series| now_ms.saturating_sub(series.last_ms) < STABLE_MS);
+    }
+
+    /// Moves its times to a clock that is `by_ms` ahead.
+    pub(crate) fn shift(&mut self, by_ms: i64) {
+        for series in self.failures.values_mut() {
+            series.last_ms = series.last_ms.saturating_add(by_ms);
         }
     }
 
@@ -133,14 +123,16 @@ impl Facts {
         self.departures.get(node) == Some(&Departure::Left)
     }
 
+    pub(crate) fn failed_fencing(&self, node: &str) -> Option<String> {
+        self.failed_fencing.get(node).cloned()
+    }
+
     pub(crate) fn of_host(&self, node: &str) -> &[Problem] {
         self.hosts.get(node).map_or(&[], Vec::as_slice)
     }
 
     /// The number of failures of a resource that is flapping.
-    pub(crate) fn flapping(&self, resource: &str, now_s: i64) -> Option<usize> {
-        let series = self.failures.get(resource)?;
-        let is_recent = now_s.saturating_mul(1_000).saturating_sub(series.last_ms) < STABLE_MS;
-        (is_recent && series.count >= FLAPPING_FAILURES).then_some(series.count)
+    pub(crate) fn flapping(&self, resource: &str) -> Option<usize> {
+        Some(self.failures.get(resource)?.count).filter(|count| *count >= FLAPPING_FAILURES)
     }
 }

@@ -61,9 +61,8 @@ fn requested(schedule: &Schedule) -> Vec<Goal> {
         }
 
         let own = state.resource_state(index);
-        let is_left_alone =
-            !own.managed && !own.failed && own.active_on.is_empty() && resource.instance.is_none();
-        if stops_all || resource.role_limit == Some(Role::Stopped) || own.lock.is_some() || is_left_alone {
+
+        if stops_all || resource.role_limit == Some(Role::Stopped) || own.lock.is_some() {
             goals.push((index, Role::Started));
         } else if resource.role_limit.is_some() {
             goals.push((index, Role::Promoted));

@@ -1,26 +1,29 @@
 //! The present health of each service and of the cluster.
 //!
 //! [`Health::of`] is a pure function of a schedule and of the [`Facts`] that the CIB lacks. Every screen and metric shows its
-//! result. On the DC, a [`Reporter`] decides when that result enters the event log, where it opens and ends incidents.
+//! result. On the DC, it opens and ends the [`incidents`].
 
-mod candidates;
+pub mod accepted;
 mod checks;
 mod facts;
+pub mod incidents;
 mod intent;
-mod reporter;
+mod nodes;
 mod services;
 #[cfg(test)]
 mod tests;
+mod trials;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use event_log::health::{Level, Origin, Problem, Reason};
-pub use facts::Facts;
-pub use reporter::Reporter;
+use event_log::incident::Place;
+pub use facts::{Facts, Votes};
 use scheduler::config::QuorumPolicy;
-use scheduler::{ClusterState, NodeIdx, Schedule};
+use scheduler::{ClusterState, Schedule};
 use serde::Serialize;
+pub use trials::{Trial, Trials};
 
 /// The most problems that a summary names.
 const NAMED_MAX: usize = 3;
@@ -31,40 +34,84 @@ pub struct Health {
     pub level: Level,
     /// By configured id. A group, clone or bundle has the level of its worst member.
     pub services: BTreeMap<String, Level>,
-    /// The worst first.
+    /// What blocks a recovery comes first, and then the worst.
     pub problems: Vec<Problem>,
     /// The primitives that only support a virtual IP, and are no services of their own.
     pub helpers: BTreeSet<String>,
+    /// The problems that an administrator has silenced. They do not count.
+    pub accepted: Vec<Problem>,
+    /// The cluster is small enough for the scheduler to be asked about the loss of each node.
+    pub is_failover_checked: bool,
+    /// By the id of the primitive or bundle.
+    #[serde(skip)]
+    pub primitives: BTreeMap<String, Primitive>,
+    /// The nodes that an administrator has put in standby or maintenance.
+    #[serde(skip)]
+    pub withdrawn_nodes: BTreeSet<String>,
+}
+
+/// What incidents need to know of a primitive.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Primitive {
+    pub place: Place,
+    /// The top-level resource or virtual IP to which it belongs.
+    pub owner: String,
+    /// It is neither a helper nor a fence device.
+    pub is_service: bool,
+    pub is_fence_device: bool,
+    pub is_promotable: bool,
+    /// The transition starts or promotes it.
+    pub is_changing: bool,
+    /// It is in maintenance, or its stop is part of a drain.
+    pub is_excused: bool,
 }
 
 impl Health {
     #[must_use]
     pub fn of(schedule: &Schedule, facts: &Facts) -> Health {
-        let state = &schedule.state;
-        let mut health = Health::default();
+        Health::with_trials(schedule, facts, &Trials::new(&schedule.state))
+    }
 
-        if state.config.dc.is_none() {
-            health
-                .problems
-                .push(Problem { origin: Origin::Transition, ..Problem::new(Level::Unknown, Reason::NoDc) });
-        } else if lacks_quorum(state) {
-            let origin = if intent::is_shutting_down(state) { Origin::Expected } else { Origin::Fault };
-            health.problems.push(Problem { origin, ..Problem::new(Level::Down, Reason::NoQuorum) });
-        }
+    /// For a caller that needs the trials too.
+    #[must_use]
+    pub fn with_trials(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>) -> Health {
+        let mut health = Health { is_failover_checked: trials.is_small(), ..Health::default() };
+        services::assess(schedule, facts, trials, &mut health);
+        nodes::assess(&schedule.state, facts, &mut health);
 
-        for node in state.config.nodes.indices() {
-            health.problems.extend(missing_node(state, node, facts));
-            if state.node_state(node).online {
-                health.problems.extend_from_slice(facts.of_host(state.node_name(node)));
-            }
-        }
-        services::assess(schedule, facts, &mut health);
+        health.problems.sort_by_key(|it| {
+            let blocks_recovery = matches!(it.reason, Reason::NoQuorum | Reason::NodeUnclean);
+            (
+                !blocks_recovery,
+                Reverse(it.level),
+                it.origin != Origin::Fault,
+                it.resource.is_some(),
+                it.detail.is_none(),
+            )
+        });
 
+        // A service that a failure has left in doubt is an outage, and must not look like maintenance.
+        let has_dc = schedule.state.config.dc.is_some();
+        let level = |it: &Problem| match (it.level, it.origin) {
+            (Level::Unknown, Origin::Fault) if has_dc => Level::Down,
+            (level, _) => level,
+        };
+        health.level = health.problems.iter().map(level).max().unwrap_or(Level::Ok);
         health
-            .problems
-            .sort_by_key(|it| (Reverse(it.level), it.origin != Origin::Fault, it.detail.is_none()));
-        health.level = health.problems.first().map_or(Level::Ok, |worst| worst.level);
-        health
+    }
+
+    /// Whether a service is down, unmonitored or still being recovered.
+    fn is_unsettled(&self, id: &str) -> bool {
+        self.services.get(id) > Some(&Level::Degraded)
+            || self.primitives.get(id).is_some_and(|it| it.is_changing)
+    }
+
+    fn add(&mut self, problem: Problem, is_silenced: bool) {
+        if is_silenced {
+            self.accepted.push(problem);
+        } else {
+            self.problems.push(problem);
+        }
     }
 
     pub fn problems_of<'a>(&'a self, resource: &'a str) -> impl Iterator<Item = &'a Problem> {
@@ -83,6 +130,7 @@ impl Health {
         let level = self.level.name();
         let named: Vec<String> = self.problems.iter().take(NAMED_MAX).map(ToString::to_string).collect();
         match self.problems.len() {
+            0 if !self.accepted.is_empty() => format!("{level} (silenced problems: {})", self.accepted.len()),
             0 => level.into(),
             1..=NAMED_MAX => format!("{level}: {}", named.join("; ")),
             count => format!("{level}: {}; and {} more", named.join("; "), count - NAMED_MAX),
@@ -116,24 +164,4 @@ pub fn is_reportable(state: &ClusterState, members: &[String]) -> bool {
 
 fn lacks_quorum(state: &ClusterState) -> bool {
     !state.config.options.has_quorum && state.config.options.no_quorum_policy != QuorumPolicy::Ignore
-}
-
-/// The absence of a remote or guest node is a problem of its connection.
-fn missing_node(state: &ClusterState, node: NodeIdx, facts: &Facts) -> Option<Problem> {
-    let name = state.node_name(node);
-    let own = state.node_state(node);
-    if own.unclean && !state.node(node).is_guest() {
-        return Some(Problem::new(Level::Degraded, Reason::NodeUnclean).on(name));
-    }
-    if own.online || !state.node(node).is_cluster_node() {
-        return None;
-    }
-
-    // The status section does not tell a fenced node from one that has shut down.
-    let was_seen =
-        cib_model::status::node_named(&state.config.cib, name).is_some_and(|it| it.expected().is_some());
-    let is_lost = facts.is_lost(name) || (!facts.has_left(name) && (own.expected_up || !was_seen));
-    let is_excused = own.standby || own.maintenance;
-    let origin = if is_lost && !is_excused { Origin::Fault } else { Origin::Expected };
-    Some(Problem { origin, ..Problem::new(Level::Degraded, Reason::NodeOffline).on(name) })
 }

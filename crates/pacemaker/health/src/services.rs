@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::Task;
 use cib_model::status::{Record, ResourceHistory};
 use event_log::history::primitive_id;
+use event_log::incident::Place;
 use scheduler::observed::Failure;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 
-use crate::candidates::{Candidates, Fitness};
+use crate::accepted::{self, PlannedStop};
 use crate::checks::Checks;
 use crate::intent::Intent;
-use crate::{Facts, Health, Level, Origin, Problem, Reason, lacks_quorum};
+use crate::trials::{self, Repair, Trials};
+use crate::{Facts, Health, Level, Origin, Primitive, Problem, Reason, lacks_quorum};
 
 struct Service<'a> {
     state: &'a ClusterState,
@@ -80,11 +82,10 @@ impl Service<'_> {
         clone.as_clone().filter(|_| clone.is_promotable).map_or(0, |it| it.promoted_max as usize)
     }
 
-    /// The most instances in all and on one node, if it is cloned.
-    fn limits(&self) -> Option<(usize, usize)> {
+    /// The most instances, if it is cloned.
+    fn instances_max(&self) -> Option<usize> {
         let top = self.state.resource(self.state.config.top(self.first()));
-        let of_bundle = top.as_bundle().map(|it| (it.replicas.len(), it.replicas_per_host as usize));
-        of_bundle.or(top.as_clone().map(|it| (it.max as usize, it.node_max as usize)))
+        top.as_bundle().map(|it| it.replicas.len()).or(top.as_clone().map(|it| it.max as usize))
     }
 
     fn duplicate(&self) -> Option<Problem> {
@@ -117,16 +118,50 @@ impl Service<'_> {
         })
     }
 
+    /// Its id, and those of the resources that contain it.
+    fn lineage(&self) -> Vec<&str> {
+        self.state
+            .config
+            .lineage(self.first())
+            .map(|it| self.state.resource(it).configured_id().as_str())
+            .collect()
+    }
+
+    fn is_unmonitored(&self) -> bool {
+        let mut states = self.instances.iter().map(|it| self.state.resource_state(*it));
+        states.clone().any(|own| own.maintenance)
+            && states.all(|own| own.maintenance || own.active_on.is_empty())
+    }
+
+    fn is_managed(&self) -> bool {
+        self.instances.iter().any(|it| self.state.resource_state(*it).managed)
+    }
+
+    fn has_silenced(&self, problem: &Problem) -> bool {
+        let cib = &self.state.config.cib;
+        let mut names = self.lineage();
+        if problem.reason != Reason::NoFailover {
+            return accepted::is_silenced(cib, problem, &names);
+        }
+
+        // The members of a group fail over together, and their warning has the key of the first.
+        let members = &self.state.resource(self.state.config.top(self.first())).children;
+        names.extend(members.iter().map(|it| self.state.resource(*it).configured_id().as_str()));
+        accepted::is_silenced(cib, problem, &names)
+            || (!self.is_managed() && accepted::has_key(cib, "unmanaged", &names))
+            || (accepted::has_key(cib, "left-over", &names) && !trials::left_overs(cib, &names).is_empty())
+    }
+
     fn has_failed(&self) -> bool {
         self.instances.iter().any(|instance| self.state.resource_state(*instance).failed)
     }
 }
 
-struct Assessment<'a> {
+struct Assessment<'a, 't> {
     state: &'a ClusterState,
     facts: &'a Facts,
     intent: Intent,
-    candidates: Candidates<'a>,
+    trials: &'a Trials<'t>,
     checks: Checks,
     /// The primitives that the transition starts or promotes, with that role.
     planned: BTreeSet<(&'a str, Role)>,
@@ -134,12 +169,15 @@ struct Assessment<'a> {
     failures: BTreeMap<&'a str, Failure>,
 }
 
-pub(crate) fn assess(schedule: &Schedule, facts: &Facts, health: &mut Health) {
+pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, health: &mut Health) {
     let state = &schedule.state;
-    let assessment = Assessment::new(schedule, facts);
+    let assessment = Assessment::new(schedule, facts, trials);
 
     for service in all(state) {
-        let problems = assessment.problems(&service);
+        let mut problems = assessment.problems(&service);
+        health.primitives.insert(service.id.into(), assessment.describe(&service, &problems));
+        health.accepted.extend(problems.extract_if(.., |it| service.has_silenced(it)));
+
         if assessment.checks.helpers.contains(service.id) {
             // It stops and moves with the address, so only a failed operation of its own counts.
             let failures = problems.into_iter().filter(|problem| problem.detail.is_some());
@@ -169,8 +207,8 @@ fn was_recovered(failure: Record<'_>) -> bool {
     })
 }
 
-impl<'a> Assessment<'a> {
-    fn new(schedule: &'a Schedule, facts: &'a Facts) -> Assessment<'a> {
+impl<'a, 't> Assessment<'a, 't> {
+    fn new(schedule: &'a Schedule, facts: &'a Facts, trials: &'a Trials<'t>) -> Self {
         let state = &schedule.state;
         let calls = schedule.agent_calls().map(|call| (primitive_id(call.resource), call.task));
         let running = state
@@ -190,7 +228,7 @@ impl<'a> Assessment<'a> {
             state,
             facts,
             intent: Intent::of(schedule),
-            candidates: Candidates::new(schedule),
+            trials,
             checks: Checks::of(state),
             planned: planned.collect(),
             failures: failures
@@ -222,7 +260,7 @@ impl<'a> Assessment<'a> {
         {
             found.push(service.problem(Level::Degraded, Origin::Fault, Reason::Pinned).on(node));
         }
-        if found.is_empty() {
+        if found.is_empty() && !service.working().is_empty() {
             found.extend(self.lack_of_redundancy(service));
         }
         found.extend(self.ignored_failure(service).or_else(|| self.flapping(service)));
@@ -263,10 +301,7 @@ impl<'a> Assessment<'a> {
     }
 
     fn unavailability(&self, service: &Service<'_>) -> Option<Problem> {
-        let mut states = service.instances.iter().map(|it| self.state.resource_state(*it));
-        let is_unmonitored = states.clone().any(|own| own.maintenance)
-            && states.all(|own| own.maintenance || own.active_on.is_empty());
-        if is_unmonitored
+        if service.is_unmonitored()
             && !service.has_failed()
             && self.state.resource(service.first()).role_limit.is_none()
         {
@@ -298,6 +333,10 @@ impl<'a> Assessment<'a> {
             return Some(unconfirmed);
         }
 
+        if !self.is_planned(service, role) && self.count(service, None, Repair::Calendar, role) > Some(0) {
+            return None;
+        }
+
         // An agent sets its promotion score only once it has started.
         let is_under_way = self.is_planned(service, role) || self.is_planned(service, Role::Started);
         Some(if is_under_way && !service.has_failed() {
@@ -307,30 +346,122 @@ impl<'a> Assessment<'a> {
         })
     }
 
-    fn lack_of_redundancy(&self, service: &Service<'_>) -> Option<Problem> {
-        let working = service.working();
-        let nodes: Vec<_> = self.candidates.of(service.first()).collect();
-        let has_idle =
-            |wanted| nodes.iter().any(|(node, fitness)| *fitness == wanted && !working.contains(node));
+    fn describe(&self, service: &Service<'_>, problems: &[Problem]) -> Primitive {
+        let state = self.state;
+        let resource = state.resource(service.first());
+        let is_promotable = service.promoted_max() > 0;
 
-        let reason = match service.limits().filter(|(max, _)| *max > 1) {
-            Some((max, node_max)) => {
-                let wanted = max.min(nodes.len().saturating_mul(node_max));
-                (working.len() < wanted)
-                    .then_some(Reason::MissingInstances { active: working.len(), wanted })?
-            }
-            None if has_idle(Fitness::Ready) => return None,
-            None => Reason::NoFailover,
-        };
+        let serving = if is_promotable { service.promoted() } else { service.working() };
+        let mut nodes: Vec<String> =
+            serving.into_iter().map(|node| state.node_name(node).to_string()).collect();
+        nodes
+            .retain(|node| !problems.iter().any(|it| it.is_failed_check() && it.node.as_ref() == Some(node)));
+        nodes.sort();
 
-        if service.has_failed() || has_idle(Fitness::Unfit) {
-            Some(self.fault(service, Level::Degraded, reason))
-        } else if reason != Reason::NoFailover && self.is_planned(service, Role::Started) {
-            Some(service.problem(Level::Degraded, Origin::Transition, reason))
-        } else {
-            // Otherwise the constraints allow no more than there is.
-            has_idle(Fitness::Absent).then(|| service.problem(Level::Degraded, Origin::Expected, reason))
+        let is_address = matches!(resource.agent().kind.as_deref(), Some("IPaddr" | "IPaddr2"));
+        let address =
+            is_address.then(|| state.parameters_on(service.first(), None).get("ip").map(|it| it.to_string()));
+
+        let is_in_standby =
+            |name| state.config.node_named(name).is_some_and(|it| state.node_state(it).standby);
+        let mut stops = PlannedStop::all(&state.config.cib, state.config.settings.now_s);
+        let top = state.resource(state.config.top(service.first())).configured_id();
+        Primitive {
+            place: Place { nodes, address: address.flatten() },
+            owner: self.checks.owners.get(service.id).cloned().unwrap_or_else(|| top.to_string()),
+            is_service: !resource.is_fence_device && !self.checks.helpers.contains(service.id),
+            is_fence_device: resource.is_fence_device,
+            is_promotable,
+            is_changing: self.is_planned(service, if is_promotable { Role::Promoted } else { Role::Started }),
+            is_excused: service.is_unmonitored()
+                || stops.any(|it| it.resource == service.id && is_in_standby(it.node)),
         }
+    }
+
+    /// The instances that the service has in a trial.
+    fn count(&self, service: &Service<'_>, lost: Option<&str>, repair: Repair, role: Role) -> Option<usize> {
+        let trial = self.trials.ask(lost, repair)?;
+        let ids: BTreeSet<&str> =
+            service.instances.iter().map(|it| self.state.resource(*it).configured_id().as_str()).collect();
+        Some(ids.into_iter().map(|id| trial.count(id, role)).sum())
+    }
+
+    fn lack_of_redundancy(&self, service: &Service<'_>) -> Option<Problem> {
+        if self.checks.helpers.contains(service.id) {
+            return self.failures.get(service.id).and_then(|_| self.missing_instances(service));
+        }
+        self.missing_instances(service).or_else(|| self.no_failover(service))
+    }
+
+    fn missing_instances(&self, service: &Service<'_>) -> Option<Problem> {
+        let active = service.working().len();
+        service.instances_max().filter(|max| active < *max)?;
+        let possible =
+            |repair| self.count(service, None, repair, Role::Started).filter(|count| *count > active);
+        let reason = Reason::MissingInstances { active, wanted: possible(Repair::Absences)? };
+
+        Some(if !service.has_failed() && self.is_planned(service, Role::Started) {
+            service.problem(Level::Degraded, Origin::Transition, reason)
+        } else if possible(Repair::Faults).is_some() {
+            self.obstacle(service, reason)
+        } else {
+            service.problem(Level::Degraded, Origin::Expected, reason)
+        })
+    }
+
+    fn no_failover(&self, service: &Service<'_>) -> Option<Problem> {
+        let role = if service.promoted_max() > 0 { Role::Promoted } else { Role::Started };
+        let holders = if role == Role::Promoted { service.promoted() } else { service.working() };
+        let [holder] = holders[..] else { return None };
+        // A guest node fails over with its container.
+        if self.state.node(holder).is_guest() || self.state.nodes().count() < 2 {
+            return None;
+        }
+
+        let expected = service.problem(Level::Degraded, Origin::Expected, Reason::NoFailover);
+        if !service.is_managed() {
+            return Some(Problem { detail: Some("it is not managed".into()), ..expected });
+        }
+        if !self.trials.is_small() {
+            let usable = self.state.nodes().filter(|(_, own)| own.is_online_and_clean() && !own.standby);
+            return (usable.count() < 2).then_some(expected);
+        }
+
+        let survives =
+            |repair| self.count(service, Some(self.state.node_name(holder)), repair, role) > Some(0);
+        if survives(Repair::Nothing) || !survives(Repair::Absences) {
+            return None;
+        }
+        Some(if survives(Repair::Faults) { self.obstacle(service, Reason::NoFailover) } else { expected })
+    }
+
+    /// A lack of redundancy that needs a repair, with what is known to be wrong with the service on the other nodes.
+    fn obstacle(&self, service: &Service<'_>, reason: Reason) -> Problem {
+        let cib = &self.state.config.cib;
+        let problem = service.problem(Level::Degraded, Origin::Fault, reason);
+        let left_overs = trials::left_overs(cib, &service.lineage());
+        if !left_overs.is_empty() && !service.has_failed() {
+            return Problem {
+                detail: Some(format!("left-over constraint: {}", left_overs.join(", "))),
+                ..problem
+            };
+        }
+
+        if self.failures.get(service.id).is_some_and(|it| !service.working().contains(&it.node)) {
+            return self.fault(service, Level::Degraded, problem.reason);
+        }
+
+        // A probe that finds the program missing is not counted as a failure.
+        let detail = cib_model::status::nodes(cib).find_map(|node| {
+            let probe =
+                node.history(service.id)?.records().find(|it| it.is_probe() && trials::is_bad_result(*it))?;
+            Some(format!(
+                "probe failed on {}: {}",
+                node.name()?,
+                probe.exit_reason().unwrap_or(probe.exit()?.text())
+            ))
+        });
+        Problem { detail, ..problem }
     }
 
     fn ignored_failure(&self, service: &Service<'_>) -> Option<Problem> {
@@ -348,7 +479,7 @@ impl<'a> Assessment<'a> {
 
     /// A cleanup says that the cause has been repaired. Checks leave no failure to clean up.
     fn flapping(&self, service: &Service<'_>) -> Option<Problem> {
-        let failures = self.facts.flapping(service.id, self.state.config.settings.now_s)?;
+        let failures = self.facts.flapping(service.id)?;
         let is_recorded = self.failures.contains_key(service.id) || self.checks.checked.contains(service.id);
         is_recorded.then(|| service.problem(Level::Degraded, Origin::Fault, Reason::Flapping { failures }))
     }

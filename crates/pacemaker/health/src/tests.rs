@@ -9,7 +9,7 @@ const DISABLED: &str =
     "<meta_attributes id='m'><nvpair id='t' name='target-role' value='Stopped'/></meta_attributes>";
 const AGENT: &str = "class='ocf' provider='pacemaker' type='Stateful'";
 
-fn primitive(id: &str, content: &str) -> String {
+pub(crate) fn primitive(id: &str, content: &str) -> String {
     format!("<primitive id='{id}' {AGENT}>{content}</primitive>")
 }
 
@@ -19,7 +19,7 @@ fn node(number: u8, history: &str) -> String {
         let [id, task, code] = word.split(':').collect::<Vec<_>>()[..] else { return String::new() };
         format!(
             "<lrm_resource id='{id}' {AGENT}><lrm_rsc_op id='{id}_last_0' operation_key='{id}_{task}_0' operation='{task}' \
-             interval='0' call-id='1' op-status='0' rc-code='{code}' exit-reason='no space' \
+             interval='0' call-id='1' op-status='0' rc-code='{code}' exit-reason='no space' op-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8' \
              transition-key='1:1:0:00000000-0000-0000-0000-000000000000'/></lrm_resource>"
         )
     };
@@ -30,7 +30,7 @@ fn node(number: u8, history: &str) -> String {
     )
 }
 
-fn cib(resources: &str, constraints: &str, [first, second]: [&str; 2]) -> String {
+pub(crate) fn cib(resources: &str, constraints: &str, [first, second]: [&str; 2]) -> String {
     format!(
         "<cib validate-with='pacemaker-3.9' have-quorum='1' dc-uuid='1'><configuration><crm_config>\
          <cluster_property_set id='o'><nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set>\
@@ -41,10 +41,14 @@ fn cib(resources: &str, constraints: &str, [first, second]: [&str; 2]) -> String
     )
 }
 
-fn health(cib: &str, log: &[Entry]) -> Health {
+pub(crate) fn health(cib: &str, log: &[Entry]) -> Health {
     let schedule =
         scheduler::schedule(Document::parse(cib).unwrap(), &scheduler::Settings::default()).unwrap();
-    Health::of(&schedule, &Facts::of(log))
+    let mut facts = Facts::default();
+    for entry in log {
+        facts.note(entry);
+    }
+    Health::of(&schedule, &facts)
 }
 
 fn of_service(cib: &str) -> (Level, Option<(Reason, Origin)>) {
@@ -52,7 +56,7 @@ fn of_service(cib: &str) -> (Level, Option<(Reason, Origin)>) {
     (health.services["a"], health.problems_of("a").next().map(|it| (it.reason.clone(), it.origin)))
 }
 
-fn ban(node: &str) -> String {
+pub(crate) fn ban(node: &str) -> String {
     format!("<rsc_location id='ban-{node}' rsc='a' node='{node}' score='-INFINITY'/>")
 }
 
@@ -113,7 +117,7 @@ fn a_minority_does_not_know_what_runs() {
     assert_eq!(health(&minority, &[]).problems[0].reason, Reason::NoQuorum);
 }
 
-fn loss() -> Entry {
+pub(crate) fn loss() -> Entry {
     Entry::new(0, Event::Lost { node: "n2".into(), noticed_after_ms: None, resources: BTreeMap::new() })
 }
 
@@ -124,25 +128,8 @@ fn only_a_node_that_was_lost_is_a_fault() {
     assert_eq!(origin(&[Entry::new(0, Event::Left { node: "n2".into() })]), Origin::Expected);
 }
 
-#[test]
-fn a_fault_is_reported_at_once_after_a_failure_and_otherwise_once_it_lasts() {
-    let down = health(&cib(&primitive("a", ""), &ban("n1"), ["", "offline"]), &[]);
-    let mut reporter = Reporter::default();
-    assert_eq!([0, 30_000].map(|now_ms| reporter.next(&down, now_ms)), [None, None], "others may be booting");
-
-    let first = reporter.next(&Health::default(), 31_000).unwrap();
-    reporter.note(&Entry::new(0, Event::Health(first.clone())));
-    assert_eq!(reporter.next(&Health::default(), 32_000), None);
-    assert_eq!(reporter.next(&down, 40_000), None);
-    assert_eq!(reporter.next(&down, 45_000).unwrap().waited_ms, 5_000);
-
-    reporter.note(&Entry::new(0, Event::Health(first)));
-    reporter.note(&loss());
-    assert_eq!(reporter.next(&down, 50_000).unwrap().faults.len(), 1);
-}
-
 /// Gives the first node a transient attribute.
-fn with_attribute(cib: &str, name: &str, value: &str) -> String {
+pub(crate) fn with_attribute(cib: &str, name: &str, value: &str) -> String {
     let set = format!(
         "<transient_attributes id='1'><instance_attributes id='status-1'>\
          <nvpair id='v' name='{name}' value='{value}'/></instance_attributes></transient_attributes></node_state>"
@@ -176,15 +163,50 @@ fn nothing_is_reported_while_the_whole_cluster_shuts_down() {
     assert!(!may_report(&with_attribute(&failed, "shutdown", "1")));
 }
 
+pub(crate) fn with_property(cib: &str, name: &str, value: &str) -> String {
+    cib.replace(
+        "</cluster_property_set>",
+        &format!("<nvpair id='{name}' name='{name}' value='{value}'/></cluster_property_set>"),
+    )
+}
+
 #[test]
-fn a_node_that_has_just_started_learns_of_flapping_from_the_reports() {
-    let flapping = Problem {
-        resource: Some("a".into()),
-        ..Problem::new(Level::Degraded, Reason::Flapping { failures: 4 })
-    };
-    let log = [vec![flapping], Vec::new()].map(|faults| {
-        Entry::new(0, Event::Health(event_log::health::Report { faults, ..Default::default() }))
-    });
-    assert_eq!(Facts::of(&log[..1]).flapping("a", 10), Some(4));
-    assert_eq!(Facts::of(&log).flapping("a", 10), None);
+fn a_left_over_ban_is_a_fault_until_it_is_silenced() {
+    let of = |constraints: &str| cib(&primitive("a", ""), constraints, ["a:start:0", ""]);
+    assert_eq!(of_service(&of(&ban("n2"))), (Level::Ok, None));
+
+    let banned = of(&ban("n2").replace("ban-", "cli-ban-"));
+    assert_eq!(of_service(&banned), (Level::Degraded, Some((Reason::NoFailover, Origin::Fault))));
+    for (key, level) in
+        [("no-survivor:a", Level::Ok), ("left-over", Level::Ok), ("no-survivor:b", Level::Degraded)]
+    {
+        assert_eq!(of_service(&with_property(&banned, "relevo-silenced-warnings", key)).0, level, "{key}");
+    }
+}
+
+#[test]
+fn a_program_that_the_other_node_lacks_is_a_fault() {
+    let lacking = cib(&primitive("a", ""), "", ["a:start:0", "a:monitor:5"]);
+    assert_eq!(of_service(&lacking), (Level::Degraded, Some((Reason::NoFailover, Origin::Fault))));
+}
+
+#[test]
+fn a_date_rule_stops_a_service_on_purpose_and_unmanaging_does_not() {
+    let rule = "<rsc_location id='l' rsc='a'><rule id='r' score='-INFINITY'>\
+    <date_expression id='d' operation='lt' end='2100-01-01'/></rule></rsc_location>";
+    assert_eq!(of_service(&cib(&primitive("a", ""), rule, ["", ""])), (Level::Stopped, None));
+
+    let unmanaged = DISABLED.replace("target-role", "is-managed").replace("Stopped", "false");
+    assert_eq!(of_service(&cib(&primitive("a", &unmanaged), "", ["", ""])).0, Level::Down);
+}
+
+#[test]
+fn a_pair_needs_the_vote_of_its_quorum_device() {
+    let pair = Document::parse(&cib("", "", ["", ""])).unwrap();
+    let schedule = scheduler::schedule(pair, &scheduler::Settings::default()).unwrap();
+    for (device, level) in [(1, Level::Ok), (0, Level::Degraded)] {
+        let mut facts = Facts::default();
+        facts.votes = Some(Votes { quorum: 2, device: Some(device), ..Votes::default() });
+        assert_eq!(Health::of(&schedule, &facts).level, level);
+    }
 }

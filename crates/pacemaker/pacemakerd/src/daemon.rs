@@ -204,6 +204,7 @@ impl Daemon {
         }
         let (announcer, announcements) = announcements::channel()?;
         poller.add(&*announcements.wake, TOKEN_ANNOUNCEMENTS, Interest::READ)?;
+        let health = HealthWatch::start(identity.name.clone(), log.clone(), announcer.clone());
         let host = HostWatch::start(identity.name.clone(), announcer.clone());
         let missed = Gap::before(announcements::now_ms(), &event_store::file());
         let missed_answers = Jobs::new(&poller, TOKEN_MISSED_EVENTS)?;
@@ -221,9 +222,9 @@ impl Daemon {
             fence_agents: Agents::new(&poller, settings.for_agents("pacemaker-fenced"))?,
             alerts: Alerts::new(log.clone()),
             agent_errors: AgentErrors::start(settings.log_file().map(Into::into), announcer.clone()),
-            health: HealthWatch::start(announcer.clone()),
+            health,
             host,
-            notifier: Notifier::start(log.clone(), announcer),
+            notifier: Notifier::start(log.clone()),
             announcements,
             departure: None,
             remote_links,
@@ -605,10 +606,12 @@ impl Daemon {
             }
             Some(SyncAction::Entries(entries)) => entries.into_iter().for_each(|entry| self.note(entry)),
             Some(SyncAction::Announced(entry)) if from != self.identity.name => {
-                self.health.note_announcement(from, &entry);
                 self.note(Entry { at_ms: announcements::now_ms(), ..*entry });
             }
-            Some(SyncAction::Announced(_)) | None => {}
+            Some(SyncAction::Incidents(text)) if from != self.identity.name => {
+                self.health.receive(from, text)
+            }
+            Some(SyncAction::Announced(_) | SyncAction::Incidents(_)) | None => {}
         }
     }
 

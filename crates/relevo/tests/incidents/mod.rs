@@ -225,7 +225,7 @@ fn pacemaker_crashes(o: &OnCall) {
 }
 
 #[test]
-fn both_sides_of_a_partition_report_what_they_see_under_one_id() {
+fn both_sides_of_a_partition_report_what_they_see_and_then_share_it() {
     if !test_support::has_tools(&["nft"]) {
         return;
     }
@@ -248,12 +248,16 @@ fn both_sides_of_a_partition_report_what_they_see_under_one_id() {
     let id = o.expect("nodo5", "open", trigger, &details, &["quorum"]);
     let majority =
         ["(open)", "Severity: warning", "nodes nodo4, nodo5 were lost", "app on nodo5: unavailable for"];
-    o.until_says("nodo1", &format!("relevo incidents {id}"), &majority);
+    o.until_says("nodo1", "relevo incidents last", &majority);
     let report = o.c.ok("nodo5", "relevo incidents last");
     assert_eq!(report.matches("app was stopped").count(), 1, "{report}");
     o.c.everywhere("nft delete table ip t");
     o.until_resolved("nodo5", &id, &["quorum has returned"]);
-    o.until_resolved("nodo1", &id, &[]);
+    o.until_resolved("nodo1", &id, &["Observed by"]);
+    assert_eq!(o.ids("nodo1"), o.ids("nodo5"));
+    for id in o.ids("nodo1") {
+        o.c.until("both alerts have ended", |_| o.messages(&id).iter().any(|it| it["status"] == "resolved"));
+    }
 }
 
 #[test]
@@ -322,4 +326,28 @@ fn notifications_survive_the_dc_and_failing_recipients() {
             .contains("timed out")
     );
     assert_says(&c.everywhere("grep -rh 8025 /var/log/pacemaker /var/lib/pacemaker/story"), &[]);
+}
+
+#[test]
+fn another_node_pages_when_the_dc_cannot_and_an_accepted_stop_does_not() {
+    let Some(o) = OnCall::new("incident-pager", 2) else { return };
+    let (dc, other) = o.dc_and_other();
+    o.configure(&format!(
+        "relevo notify add webhook http://{}:8025/pager --id pager --critical-only",
+        o.server
+    ));
+    o.add_service("backup", "nodo2", "");
+    o.add_service("app", "nodo1", "");
+    o.configure("pcs constraint location backup avoids nodo1.example.com; relevo drain nodo2.example.com --allow-stop backup");
+
+    o.c.ok(&dc, &format!("ip route add unreachable {}/32", o.server));
+    o.c.ok("nodo1", "pcs resource unmanage app && crm_resource --wait && rm /run/app.up");
+    o.until_says(
+        "host",
+        "tail -n 1 /run/inbox/pager",
+        &["open: CRITICAL app: app is unavailable", &format!("Sent by {other}")],
+    );
+    o.configure("pcs resource manage app");
+    o.until_says("host", "cat /run/inbox/pager", &["resolved: app: app runs on nodo1", "!backup"]);
+    o.until_says("nodo1", "relevo status --check", &["CRITICAL", "backup is unavailable"]);
 }

@@ -175,7 +175,7 @@ impl OnCall {
             self.until_notified(node, id, "resolved");
             let states: Vec<Value> =
                 self.messages(id).iter().map(|message| message["severity"].clone()).collect();
-            let mut order = ["warning", "critical", "info"].into_iter();
+            let mut order = ["critical", "warning", "info"].into_iter();
             assert!(states.iter().all(|state| order.any(|next| state == next)), "{id}: {states:?}");
         }
         for message in self.inbox("hook") {

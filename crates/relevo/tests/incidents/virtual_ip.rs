@@ -32,14 +32,15 @@ fn a_failing_check_is_shown_everywhere() {
     page("healthz?resource=vip", &["ok"]);
     o.until_says("nodo1", "pcs constraint --full", &["!cli-prefer"]);
     check(&["CLUSTER OK", "exit 0"]);
-    page("manage/resources", &["Resources OK", "!vip-check"]);
+    o.until_says("nodo2", "relevo status", &["Virtual IP 172.31.0.101 (vip): ok, on nodo1", "!vip-check"]);
+    page("manage/resources", &[">Healthy<", "!vip-check"]);
 
     o.c.ok("nodo2", "touch /run/sick");
     check(&["CLUSTER WARNING", "the check of vip failed on nodo2", "exit 1"]);
-    page("manage/resource?id=vip", &["Unhealthy", "exit status 1", "!Resources OK", "!Move here"]);
+    page("manage/resource?id=vip", &["Unhealthy", "exit status 1", ">Degraded<", "!Move here"]);
     let warning = "A health check of vip fails on nodo2";
     page("manage?do=move&resource=vip", &[warning, "!Move and keep", "!value=\"go\""]);
-    page("manage?do=standby&node=nodo1.example.com", &[warning]);
+    page("manage?do=standby&node=nodo1.example.com", &["the check of vip failed on nodo2", "!value=\"go\""]);
 
     o.c.ok("nodo1", "touch /run/sick");
     check(&["CLUSTER CRITICAL", "exit 2"]);
@@ -53,7 +54,7 @@ fn a_failing_check_is_shown_everywhere() {
     o.until_says("host", "tail -n 1 /run/inbox/hook", &["open: CRITICAL vip"]);
 
     o.c.everywhere("rm /run/sick");
-    o.until_says("host", "tail -n 1 /run/inbox/hook", &["resolved: vip", "vip was recovered within"]);
+    o.until_says("host", "tail -n 2 /run/inbox/hook", &["resolved: vip", "vip was recovered within"]);
     a_reader_has_no_controls(&o);
 
     page("manage?do=update&resource=vip", &["Edit the virtual IP", "value=\"/usr/bin/test"]);

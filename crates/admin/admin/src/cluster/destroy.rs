@@ -119,9 +119,10 @@ fn remove_files(paths: &Paths) -> Result<(), Error> {
         remove(path);
     }
     let beside_cib = ["pengine", "story"].map(|name| paths.cib_dir.with_file_name(name));
-    let overflow =
-        (paths.cib_dir == crate::Paths::default().cib_dir).then(|| event_log::OVERFLOW_DIRECTORY.into());
-    for directory in [paths.cib_dir.clone()].into_iter().chain(beside_cib).chain(overflow) {
+    let is_default = paths.cib_dir == crate::Paths::default().cib_dir;
+    let in_memory = [event_log::OVERFLOW_DIRECTORY, snapshot::health::incidents::DIRECTORY];
+    let in_memory = in_memory.into_iter().filter(|_| is_default).map(Into::into);
+    for directory in [paths.cib_dir.clone()].into_iter().chain(beside_cib).chain(in_memory) {
         let found: Vec<_> =
             std::fs::read_dir(&directory).into_iter().flatten().flatten().filter(is_state_file).collect();
         // There may be thousands, so a dry run only counts them.

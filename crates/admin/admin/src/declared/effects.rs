@@ -36,7 +36,7 @@ impl Effects {
         let failed = |error: what_if::Error| forecast::failed(&error);
         let trial = simulate(before, after, to_stop).map_err(failed)?;
 
-        let unavailable = View::new(trial.cib().clone(), &[])?.unavailable();
+        let unavailable = View::new(trial.cib().clone(), Default::default())?.unavailable();
         let detours = trial.detours();
         let outlook = trial.finish(Scenario::default()).map_err(failed)?;
         let conditions = attributes::conditions(before, after, &outlook.found.changes);

@@ -16,7 +16,7 @@ use crate::node::{self, Mode, Nodes, SetMode};
 use crate::procedure::{self, Goal, wait};
 use crate::resource::forecast;
 use crate::store::MemoryStore;
-use crate::{Env, Error, Paths, Report, Wait, reports};
+use crate::{Env, Error, Paths, Report, Wait, planned_stops, reports};
 
 /// The limits of the wait for the services after a failed drain, whose own timeout may be much shorter or longer.
 const RECOVERY_MIN_S: u64 = 60;
@@ -84,6 +84,8 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
     if request.is_dry_run {
         return Ok(());
     }
+
+    planned_stops::record(env, &node, &with_members(&view.cib, &request.may_stop)?)?;
 
     let is_untouched = !view.is_in_standby(&node);
     let withdrawal = Withdrawal {
@@ -224,6 +226,9 @@ pub(super) fn with_members(cib: &Document, ids: &[String]) -> Result<BTreeSet<St
 }
 
 pub(super) fn set_standby(env: &mut Env<'_>, node: &str, enabled: bool) -> Result<(), Error> {
+    if !enabled {
+        planned_stops::record(env, node, &BTreeSet::new())?;
+    }
     node::set_mode(
         env,
         &SetMode { mode: Mode::Standby, enabled, nodes: Nodes::Named(vec![node.into()]), wait: Wait::No },
@@ -243,7 +248,7 @@ pub(super) fn simulate(
     trial.replace(store.0);
     trial.settle(Default::default()).map_err(failed)?;
 
-    let after = View::new(trial.cib().clone(), &[])?;
+    let after = View::new(trial.cib().clone(), Default::default())?;
     let outlook = trial.finish(Scenario::default()).map_err(failed)?;
     if !outlook.found.is_settled || !outlook.found.fenced.is_empty() {
         return Err(Obstacle::Unstable.into());

@@ -32,12 +32,12 @@ pub(super) fn matters(view: &View, change: &Change) -> bool {
 /// # Errors
 /// If the scheduler cannot read the CIB.
 pub fn pending_changes(cib: &Document) -> Result<Vec<String>, Error> {
-    changes(&View::new(managed(cib)?, &[])?)
+    changes(&View::new(managed(cib)?, Default::default())?)
 }
 
 /// As [`pending_changes`], but empty if a service has stopped, because its recovery must not wait for an administrator.
 pub(super) fn surprises(cib: &Document) -> Result<Vec<String>, Error> {
-    let view = View::new(managed(cib)?, &[])?;
+    let view = View::new(managed(cib)?, Default::default())?;
     if view.outages().any(|problem| problem.reason == Reason::NotRunning) {
         return Ok(Vec::new());
     }

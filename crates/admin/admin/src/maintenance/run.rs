@@ -302,6 +302,7 @@ impl<'a> Run<'a> {
         }
 
         if self.request.drains() {
+            crate::planned_stops::record(env, node, &self.excused())?;
             let withdrawal = Withdrawal {
                 node,
                 excused: &self.excused(),

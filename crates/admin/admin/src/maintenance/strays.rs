@@ -186,14 +186,14 @@ impl<'a> LocalNode<'a> {
             return Err(Error::failed(StrayReport::WrongNode { node: name.into(), actual }));
         }
 
-        let mut view = View::new(cib, &[])?;
+        let mut view = View::new(cib, Default::default())?;
         let mut is_withdrawn =
             cib_model::nodes::all(&view.cib).any(|it| it.name() == Some(name) && it.flag("standby"));
         if question.topic == Topic::StraysInMaintenance {
             // Only the history tells which resources are meant to keep running here.
             is_withdrawn =
                 is_live && view.state.config.options.maintenance_mode && view.require_online(name).is_ok();
-            view = View::new(preview::managed(&view.cib)?, &[])?;
+            view = View::new(preview::managed(&view.cib)?, Default::default())?;
         }
         Ok(LocalNode { name, view, is_live, is_withdrawn })
     }

@@ -6,7 +6,7 @@ use cib_model::resource::Resource;
 use cib_model::vip::Part;
 use scheduler::ClusterState;
 use scheduler::observed::NodeState;
-use snapshot::health::{Health, Level, Origin, Problem};
+use snapshot::health::{Facts, Health, Level, Origin, Problem, Reason};
 use xml::Document;
 
 use super::Obstacle;
@@ -23,8 +23,8 @@ pub(crate) struct View {
 
 impl View {
     pub fn load(env: &mut Env<'_>) -> Result<View, Error> {
-        let log = if env.store.is_live() { snapshot::log_files::latest() } else { Vec::new() };
-        View::new(env.load()?, &log)
+        let facts = if env.store.is_live() { snapshot::incidents::facts() } else { Facts::default() };
+        View::new(env.load()?, facts)
     }
 
     /// Fails during a transition, in which the status section lags behind the agents.
@@ -36,8 +36,8 @@ impl View {
         }
     }
 
-    pub fn new(cib: Document, log: &[event_log::Entry]) -> Result<View, Error> {
-        let health = snapshot::live::health(cib.clone(), log).map_err(|error| forecast::failed(&error))?;
+    pub fn new(cib: Document, facts: Facts) -> Result<View, Error> {
+        let health = snapshot::live::health(cib.clone(), facts).map_err(|error| forecast::failed(&error))?;
         let state = ClusterState::read(cib.clone(), &verify::scheduler_options());
         Ok(View { cib, state, health })
     }
@@ -117,7 +117,12 @@ impl View {
         let has_standby = drained.iter().any(|node| self.is_in_standby(node));
         let is_excused =
             |it: &Problem| has_standby && it.level == Level::Degraded && it.origin == Origin::Expected;
-        if self.health.problems.iter().any(|it| it.level > Level::Ok && !is_excused(it)) {
+        // The prediction of each drain judges these, with the exceptions that the administrator has allowed.
+        let is_predicted = |it: &Problem| {
+            it.reason == Reason::NoFailover && (it.origin == Origin::Fault || it.detail.is_some())
+        };
+        if self.health.problems.iter().any(|it| it.level > Level::Ok && !is_excused(it) && !is_predicted(it))
+        {
             return Err(Obstacle::Unhealthy { summary: self.health.summary() }.into());
         }
 

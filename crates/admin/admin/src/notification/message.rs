@@ -1,9 +1,10 @@
 //! A notification, and its form for each channel.
 
 use event_log::Entry;
-use event_log::incident::{Incident, Severity};
+use event_log::incident::{Incident, Severity, State};
 use event_log::notification::{Due, Options};
 use serde_json::{Value, json};
+use snapshot::incidents::zoned_time;
 use xml::Document;
 
 use super::template;
@@ -14,10 +15,11 @@ const CHAT_BYTES_MAX: usize = 2_000;
 const TEMPLATE_BYTES_MAX: usize = 20_000;
 const BODY_BYTES_MAX: usize = 60_000;
 const SUBJECT_BYTES_MAX: usize = 250;
+const NEWS_BYTES_MAX: usize = 600;
 const MAIL_LINE_BYTES_MAX: usize = 990;
 const ITEMS_MAX: usize = 50;
 const FAILURES_MAX: usize = 5;
-/// The most services in a subject.
+/// The most services in a subject, and the most lines of each kind in a short message.
 const NAMED_MAX: usize = 3;
 
 #[derive(Debug, Clone)]
@@ -39,7 +41,7 @@ pub struct Message {
     pub(super) sender: Sender,
     /// `test`, or the id of the first incident.
     id: String,
-    /// `test`, or the state of the most severe incident.
+    /// `test`, `open` or `resolved`.
     pub(super) status: String,
     pub(super) severity: Severity,
     pub(super) subject: String,
@@ -57,15 +59,30 @@ fn shortened(text: &str, bytes_max: usize) -> String {
     }
 }
 
-/// The services of these incidents, as part of a subject.
-fn services(incidents: &[&Incident]) -> String {
-    let all: std::collections::BTreeSet<&str> = incidents.iter().flat_map(|it| it.services()).collect();
+/// The services of an incident, as part of a subject.
+fn services(incident: &Incident) -> String {
+    let mut all = incident.services();
+    // Helpers and fence devices have no place.
+    all.retain(|id| incident.places.is_empty() || incident.places.contains_key(*id));
     let named = all.iter().copied().take(NAMED_MAX).collect::<Vec<_>>().join(", ");
     match all.len() {
         0 => "cluster".into(),
         1..=NAMED_MAX => named,
         count => format!("{named} and {} more", count - NAMED_MAX),
     }
+}
+
+/// The lines that follow the first in a short message.
+fn brief(incident: &Incident) -> String {
+    let mut lines = Vec::new();
+    if let Some(failure) = incident.unresolved_failure() {
+        let last = &failure.stderr[failure.stderr.len().saturating_sub(NAMED_MAX)..];
+        lines.extend(last.iter().map(|line| format!("> {line}")));
+    }
+    lines.push(format!("Detected: {}", zoned_time(incident.began_ms)));
+    lines.extend(incident.change.as_ref().map(|change| format!("Preceded by: {change}")));
+    lines.extend(incident.next_steps().first().map(|step| format!("Next: {step}")));
+    lines.iter().map(|line| shortened(&event_log::one_line(line), SUBJECT_BYTES_MAX) + "\n").collect()
 }
 
 impl Message {
@@ -83,37 +100,49 @@ impl Message {
         }
     }
 
-    /// `entries` are those from which the incidents were derived.
-    pub fn of(sender: &Sender, due: &Due<'_>, entries: &[Entry], now_ms: i64) -> Message {
-        let first = due.incidents[0];
-        let worst = due.worst();
-        let label =
-            if worst.is_open() { worst.severity().name().to_uppercase() + " " } else { String::new() };
-        let title = format!("[{}] Incident {} {}", sender.cluster, first.id, worst.state);
-        let subject = format!("{title}: {label}{}: {}", services(&due.incidents), worst.headline(now_ms));
+    /// With the `entries` of the event log, it has the whole report. Otherwise it has a few lines.
+    pub fn of(sender: &Sender, due: &Due, entries: Option<&[Entry]>, now_ms: i64) -> Message {
+        let mut incident = due.row.incident.clone();
+        let is_open = due.severity > Severity::Info;
+        let status = if is_open { State::Open } else { State::Resolved };
+        let label = if is_open { due.severity.name().to_uppercase() + " " } else { String::new() };
+        let news = shortened(&incident.news(now_ms), NEWS_BYTES_MAX);
+        let subject = format!(
+            "[{}] Incident {} {status}: {label}{}: {news}",
+            sender.cluster,
+            incident.id,
+            services(&incident)
+        );
 
-        let mut text = String::new();
-        if due.incidents.len() > 1 {
-            text += &format!("This message covers {} incidents\n", due.incidents.len());
-            for incident in due.incidents.iter().take(ITEMS_MAX) {
-                text += &format!("- {} ({}): {}\n", incident.id, incident.state, incident.headline(now_ms));
-            }
-            text += "\n";
+        let mut text = format!("{news}\n");
+        if let Some(entries) = entries {
+            event_log::incident::locate(std::slice::from_mut(&mut incident), entries);
+            text += &format!("\n{}\n", incident.report(entries, now_ms, &zoned_time));
+        } else {
+            text += &brief(&incident);
         }
-        text += &worst.report(entries, now_ms, &snapshot::incidents::zoned_time);
-        let footer =
-            format!("\nSent by {}. For the current state: relevo incidents {}\n", sender.host, worst.id);
+        for other in due.incidents().skip(1).take(NAMED_MAX) {
+            text += &format!(
+                "Also resolved: {}: {}\n",
+                other.id,
+                shortened(&other.news(now_ms), SUBJECT_BYTES_MAX)
+            );
+        }
+        if due.merged.len() > NAMED_MAX {
+            text += &format!("Also resolved: {} more\n", due.merged.len() - NAMED_MAX);
+        }
+        let footer = format!("Sent by {}. Details: relevo incidents {}\n", sender.host, incident.id);
 
-        let brief = |it: &&Incident| json!({"id": it.id, "state": it.state, "trigger": it.trigger, "summary": it.headline(now_ms)});
+        let merged = |it: &Incident| json!({"id": it.id, "state": it.state, "trigger": it.trigger, "summary": it.headline(now_ms)});
         let mut message = Message {
             sender: sender.clone(),
-            id: first.id.clone(),
-            status: worst.state.to_string(),
-            severity: worst.severity(),
+            id: incident.id.clone(),
+            status: status.to_string(),
+            severity: due.severity,
             subject: shortened(&subject, SUBJECT_BYTES_MAX),
             text: shortened(&text, TEXT_BYTES_MAX) + &footer,
-            incident: json!(first),
-            merged: due.incidents[1..].iter().map(brief).collect(),
+            incident: json!(incident),
+            merged: due.incidents().skip(1).map(merged).collect(),
         };
         message.limit_lists(ITEMS_MAX);
         message

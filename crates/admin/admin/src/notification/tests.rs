@@ -18,13 +18,15 @@ fn message() -> Message {
         Entry::read(&entry.to_string()).unwrap()
     };
     let entries: Vec<Entry> = (0..40).map(failure).collect();
-    let incidents = event_log::incident::find(&entries, true);
-    let due = Due { at_ms: 0, incidents: incidents.iter().collect() };
-    Message::of(&Sender::of(&Document::new("cib")), &due, &entries, 5_000)
+    let mut merged = event_log::incident::legacy::convert(&entries, true);
+    let mut row = merged.remove(0);
+    row.incident.failures.extend(merged.iter().flat_map(|it| it.incident.failures.clone()));
+    let due = Due { target: "t".into(), severity: row.incident.severity(), row, merged };
+    Message::of(&Sender::of(&Document::new("cib")), &due, Some(&entries), 5_000)
 }
 
 fn send(channel: Channel, options: Options) -> Result<(), delivery::DeliveryError> {
-    deliver(&Target { id: "t".into(), channel, options, since_s: 0, is_enabled: true }, &message())
+    deliver(&Target { id: "t".into(), channel, options, is_enabled: true }, &message())
 }
 
 /// Serves one connection on loopback. Returns the address, and what was received.

@@ -9,7 +9,7 @@ use corosync_client::{Cmap, Value};
 use pacemaker_client::Overview;
 use scheduler::{ClusterState, Settings};
 use snapshot::health::Health;
-use snapshot::incidents;
+use snapshot::incidents::{self, Published};
 use status::silenced::{Silenced, Topic};
 use status::{Notice, Outside, Sections, Show, tree};
 pub(crate) use warnings::risky_devices;
@@ -68,8 +68,8 @@ pub fn overview(env: &Env<'_>) -> Result<Overview, Error> {
 /// # Errors
 /// As [`overview`], and if the CIB is not supported.
 pub fn health(env: &Env<'_>) -> Result<Health, Error> {
-    let log = if env.store.is_live() { snapshot::log_files::latest() } else { Vec::new() };
-    let health = snapshot::live::health(overview(env)?.cib, &log);
+    let facts = if env.store.is_live() { incidents::facts() } else { Default::default() };
+    let health = snapshot::live::health(overview(env)?.cib, facts);
     health.map_err(|error| Error::failed(StatusReport::Unavailable { reason: error.to_string() }))
 }
 
@@ -126,16 +126,15 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let daemons = daemons
         .map(|[active, enabled]| active.finish().into_iter().zip(enabled.finish()).collect::<Vec<_>>());
     let has_sbd = daemons.as_ref().and_then(|all| all.last()).is_some_and(|(is_active, _)| *is_active);
-    let log = if is_live && request.is_on_terminal { snapshot::log_files::latest() } else { Vec::new() };
+    let published = if is_live && request.is_on_terminal { Published::read() } else { Published::default() };
     if is_live
         && request.is_on_terminal
         && !request.is_plain
-        && let Ok(health) = snapshot::live::health(overview.cib.clone(), &log)
+        && let Ok(health) = snapshot::live::health(overview.cib.clone(), published.facts.clone())
     {
         lines.push(format!("Health: {}", health.summary()));
     }
-    let now_ms = incidents::now_ms();
-    let mut incidents = incidents::status_lines(&incidents::current(&log, now_ms), now_ms);
+    let mut incidents = published.status_lines();
     let cluster = unpack(&overview);
     let fencing = status::fencing::known(overview.fence_history("pcs"));
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
@@ -153,7 +152,7 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     if let Some(daemons) = &daemons {
         // Corosync and Pacemaker are the first two.
         let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
-        warnings.extend(warnings::of_running_cluster(env, &overview.cib, is_started, &notices, log));
+        warnings.extend(warnings::of_running_cluster(env, &overview.cib, is_started, &notices, published));
     }
     let keys: Vec<String> = silenced.keys().map(ToString::to_string).collect();
     if detail && !keys.is_empty() {
@@ -193,6 +192,23 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
         }
     }
     Ok(lines.join("\n"))
+}
+
+/// The text of `crm_mon --inactive`, without the helpers of virtual IPs that need no attention.
+pub fn without_helpers(overview: &Overview, health: &Health) -> String {
+    let cluster = unpack(overview);
+    let is_hidden = |primitive| {
+        let id = cluster.resource(primitive).configured_id().as_str();
+        health.helpers.contains(id) && health.problems_of(id).next().is_none()
+    };
+    let hidden =
+        cluster.config.top_level.iter().filter(|top| cluster.config.primitives(**top).all(is_hidden));
+    let hidden_rscs = hidden.map(|top| cluster.resource(*top).id.to_string()).collect();
+
+    let show = Show { inactive: true, pending: true, hidden_rscs, ..Show::default() };
+    let outside =
+        Outside { fencing: status::fencing::known(overview.fence_history("relevo")), ..Outside::default() };
+    pacemakerd_line(overview) + &tree::text(&status::sections(&cluster, &show, &Sections::MON, &outside))
 }
 
 fn ticket_line(cluster: &ClusterState, id: &str) -> String {

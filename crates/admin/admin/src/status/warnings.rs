@@ -114,20 +114,14 @@ pub(super) fn of_running_cluster(
     cib: &Document,
     is_started: bool,
     notices: &[Notice],
-    log_entries: Vec<event_log::Entry>,
+    published: snapshot::incidents::Published,
 ) -> Vec<String> {
     let (votes, ring) = (snapshot::live::votes(), snapshot::live::ring());
     // A remote node has no Corosync to enable.
     let stays_off = if is_started || ring.is_none() { None } else { env.local_node().ok() };
     let lost_changes = pacemaker_client::lost_changes();
-    let outside = snapshot::Outside {
-        votes,
-        ring,
-        lost_changes,
-        stays_off,
-        log_entries,
-        ..snapshot::Outside::default()
-    };
+    let outside =
+        snapshot::Outside { votes, ring, lost_changes, stays_off, published, ..snapshot::Outside::default() };
     let mut found = advice(cib, outside, notices);
     found.extend(silent_device(env));
     found

@@ -46,8 +46,8 @@ pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Fi
 /// One finding for each reason why enabled resources cannot run, one for a node that cannot be fenced, and the health.
 pub(super) fn running(cib: Document) -> Vec<Finding> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
-    let log_entries = snapshot::log_files::latest();
-    let outside = Outside { now_s: sys::clock::now_s(), zone, log_entries, ..Outside::default() };
+    let published = snapshot::incidents::Published::read();
+    let outside = Outside { now_s: sys::clock::now_s(), zone, published, ..Outside::default() };
     let snapshot = match Snapshot::new(&Arc::new(cib), &outside) {
         Ok(snapshot) => snapshot,
         Err(error) => return vec![Err((error.to_string(), "crm_verify -LV".into()))],

@@ -120,7 +120,7 @@ fn to_json(summary: &Summary<'_>) -> Value {
     };
     let failover = |failover: &&Failover| {
         let outages = failover.outages.iter().map(|outage| {
-            let mut object = json!(outage);
+            let mut object = json!({"resource": outage.resource, "from_node": outage.from_node, "to_node": outage.to_node});
             object["down_ms"] = outage.downtime_ms(to_ms).into();
             object
         });
@@ -148,7 +148,9 @@ mod tests {
             {"at_ms":24500,"event":"fenced","node":"n1","action":"reboot","by":"n2","failure":null}
             {"at_ms":25000,"event":"operation","resource":"vip","operation":"start","node":"n2","took_ms":100,"failure":null}
             {"at_ms":60000,"event":"stopped","node":"n2"}"#;
-        let log = EventLog::new(&stored.lines().filter_map(Entry::read).collect::<Vec<_>>(), None);
+        let entries: Vec<Entry> = stored.lines().filter_map(Entry::read).collect();
+        let rows = event_log::incident::legacy::convert(&entries, false);
+        let log = EventLog::new(entries, rows.into_iter().map(|row| row.incident).collect(), None);
         let summary = log.history.summary(Interval { from_ms: 0, to_ms: 70_000 });
         let lines = lines(&summary);
         let cells: Vec<&str> = lines[3].split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect();

@@ -5,6 +5,7 @@ mod deliver;
 use admin::notification::{self, Channel, Options, Target};
 use admin::{Env, Error};
 use base::ExitCode;
+use event_log::incident::table::Table;
 use serde_json::json;
 
 use crate::definition::{Command, Form, JSON, Opt};
@@ -26,6 +27,8 @@ const MAX_BYTES: Opt =
     Opt::single("max-bytes", "N", "Shorten messages to this size (default for a chat: 2000)");
 const RATE_LIMIT: Opt =
     Opt::single("rate-limit", "N", "Send at most N messages per hour, after a burst of ten (default: 60)");
+const CRITICAL_ONLY: Opt = Opt::flag("critical-only", "Send only outages and their ends, as for a pager");
+const REPORT: Opt = Opt::flag("report", "Send the whole report instead of a few lines");
 const NO_TEST: Opt =
     Opt::flag("no-test", "Do not send a test message. Otherwise the target is kept only if that works");
 
@@ -42,25 +45,38 @@ pub(crate) const COMMAND: Command = Command {
         Form {
             usage: "add mail ADDRESS",
             about: Some("Send mail"),
-            options: &[ID, NO_TEST, SERVER, FROM, USER, PASSWORD, STARTTLS, PROXY, MAX_BYTES, RATE_LIMIT],
+            options: &[
+                ID,
+                NO_TEST,
+                SERVER,
+                FROM,
+                USER,
+                PASSWORD,
+                STARTTLS,
+                PROXY,
+                MAX_BYTES,
+                RATE_LIMIT,
+                CRITICAL_ONLY,
+                REPORT,
+            ],
             run: add_mail,
         },
         Form {
             usage: "add webhook URL",
             about: Some("Post the incident as JSON"),
-            options: &[ID, NO_TEST, PROXY, HEADER, TEMPLATE, MAX_BYTES, RATE_LIMIT],
+            options: &[ID, NO_TEST, PROXY, HEADER, TEMPLATE, MAX_BYTES, RATE_LIMIT, CRITICAL_ONLY, REPORT],
             run: |call| run_add(call, &Channel::Webhook { url: secret(call.operand()) }),
         },
         Form {
             usage: "add chat URL",
             about: Some("Post text to a Slack-compatible webhook"),
-            options: &[ID, NO_TEST, PROXY, HEADER, MAX_BYTES, RATE_LIMIT],
+            options: &[ID, NO_TEST, PROXY, HEADER, MAX_BYTES, RATE_LIMIT, CRITICAL_ONLY, REPORT],
             run: |call| run_add(call, &Channel::Chat { url: secret(call.operand()) }),
         },
         Form {
             usage: "add script PATH",
             about: Some("Run a script, with that JSON on its standard input"),
-            options: &[ID, NO_TEST, RATE_LIMIT],
+            options: &[ID, NO_TEST, RATE_LIMIT, CRITICAL_ONLY, REPORT],
             run: |call| run_add(call, &Channel::Script { path: call.operand().into() }),
         },
         Form {
@@ -105,6 +121,8 @@ fn run_add(call: &Call, channel: &Channel) -> Exit {
         user: call.value(USER),
         password: call.value(PASSWORD).as_deref().map(secret),
         requires_starttls: call.has(STARTTLS),
+        is_critical_only: call.has(CRITICAL_ONLY),
+        has_report: call.has(REPORT),
         max_bytes: call.parsed(MAX_BYTES)?,
         rate_limit: call.parsed(RATE_LIMIT)?,
     };
@@ -142,8 +160,8 @@ fn add(env: &mut Env<'_>, call: &Call, channel: &Channel, options: &Options) -> 
     Ok(())
 }
 
-fn to_json(target: &Target, entries: &[event_log::Entry]) -> serde_json::Value {
-    let last = target.last_attempt(entries).map(
+fn to_json(target: &Target, table: &Table) -> serde_json::Value {
+    let last = table.attempts.get(&target.id).map(
         |(at_ms, attempt)| json!({"at_ms": at_ms, "incident": attempt.incident, "failure": attempt.failure}),
     );
     json!({
@@ -151,15 +169,16 @@ fn to_json(target: &Target, entries: &[event_log::Entry]) -> serde_json::Value {
         "kind": target.channel.kind(),
         "destination": target.channel.destination(),
         "is_enabled": target.is_enabled,
+        "is_critical_only": target.options.is_critical_only,
         "last_delivery": last,
     })
 }
 
 fn list(env: &mut Env<'_>, is_json: bool) -> Result<(), Error> {
     let targets = Target::all(&env.load()?);
-    let entries = snapshot::log_files::latest();
+    let table = snapshot::incidents::Published::read().table;
     if is_json {
-        let targets: Vec<_> = targets.iter().map(|target| to_json(target, &entries)).collect();
+        let targets: Vec<_> = targets.iter().map(|target| to_json(target, &table)).collect();
         out_json(json!({"targets": targets}));
         return Ok(());
     }
@@ -168,11 +187,17 @@ fn list(env: &mut Env<'_>, is_json: bool) -> Result<(), Error> {
         out("No notification targets. To add one: relevo notify --help");
     }
     for target in targets {
+        let filter = if target.options.is_critical_only { " (critical only)" } else { "" };
         let disabled = if target.is_enabled { "" } else { " (disabled)" };
-        out(&format!("{}: {} {}{disabled}", target.id, target.channel.kind(), target.channel.destination()));
-        if let Some((at_ms, attempt)) = target.last_attempt(&entries) {
+        out(&format!(
+            "{}: {} {}{filter}{disabled}",
+            target.id,
+            target.channel.kind(),
+            target.channel.destination()
+        ));
+        if let Some((at_ms, attempt)) = table.attempts.get(&target.id) {
             let result = attempt.failure.as_ref().map_or("sent".into(), |reason| format!("failed: {reason}"));
-            out(&format!("  {} incident {}: {result}", events::time(at_ms), attempt.incident));
+            out(&format!("  {} incident {}: {result}", events::time(*at_ms), attempt.incident));
         }
     }
     Ok(())

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Instant;
 
-use event_log::Entry;
 use event_log::incident::Severity;
 use snapshot::health::Level;
 use snapshot::live;
@@ -52,7 +51,7 @@ pub fn collect() -> String {
     let read = overview.zip(state).zip(facts).and_then(|((overview, state), facts)| {
         let snapshot = Snapshot::new(&Arc::new(overview.cib), &facts.outside()).ok()?;
         let mut all = Metrics::of(&snapshot, &facts.here, state.root_element());
-        all.health(&snapshot, &facts.log_entries);
+        all.health(&snapshot);
         Some(all)
     });
     let mut all = read.unwrap_or_else(Metrics::unreachable);
@@ -155,7 +154,7 @@ impl Metrics {
         all
     }
 
-    fn health(&mut self, snapshot: &Snapshot, log: &[Entry]) {
+    fn health(&mut self, snapshot: &Snapshot) {
         let cluster = ("cluster_name", snapshot.cluster_name.as_str());
 
         for level in Level::ALL {
@@ -175,7 +174,8 @@ impl Metrics {
             self.add("relevo_incidents_open", &[cluster, ("severity", severity.name())], count as f64);
         }
         for target in snapshot.notification_targets.iter().filter(|target| target.is_enabled) {
-            let has_failed = target.last_attempt(log).is_some_and(|(_, attempt)| attempt.failure.is_some());
+            let has_failed =
+                snapshot.last_attempts.get(&target.id).is_some_and(|(_, attempt)| attempt.failure.is_some());
             self.add(
                 "relevo_notification_failing",
                 &[cluster, ("target", &target.id)],

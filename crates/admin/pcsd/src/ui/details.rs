@@ -15,7 +15,9 @@ use crate::auth::user::User;
 use crate::node::{local, logs};
 use crate::peers::forward::{self, Reply};
 use crate::state::AppState;
-use crate::ui::live_state::Observed;
+use crate::ui::live_state::{self, Observed};
+use crate::worker::client;
+use crate::worker::protocol::{self, LogPage};
 
 /// The user is waiting for the page.
 const NODE_TIMEOUT: Duration = Duration::from_secs(8);
@@ -40,18 +42,14 @@ pub async fn load(shared: &AppState, user: &User, shown: &Observed, viewer: &Vie
             log.map(|log| Details::NodeLog(Arc::new(log)))
         }
         (
-            View::Events(_)
-            | View::Timeline(_)
-            | View::Failover(_)
-            | View::Incidents(_)
-            | View::Incident(_)
-            | View::Notifications,
-            ClusterState::Running(running),
+            View::Events(_) | View::Timeline(_) | View::Failover(_) | View::Incidents(_) | View::Incident(_),
+            ClusterState::Running(_),
         ) => {
-            let read = |running: &Running| {
-                EventLog::read(Some(&running.snapshot)).map(Arc::new).map_err(|error| error.to_string())
-            };
-            shown.event_log.get_or_try_init(|| blocking(running, read)).await.cloned().map(Details::Events)
+            let page =
+                LogPage { address: view.address(), rights: viewer.rights, language, port: viewer.port };
+            let html: Option<Result<String, String>> =
+                client::query(user, &protocol::Request::LogPage(page)).await;
+            html.unwrap_or_else(|| Err("the event log was not read in time".into())).map(Details::Rendered)
         }
         (View::Checkpoints(filter), ClusterState::Running(running)) => {
             blocking(running, move |running| revisions(&Paths::default(), &running.cib, filter.page)).await
@@ -62,6 +60,34 @@ pub async fn load(shared: &AppState, user: &User, shown: &Observed, viewer: &Vie
         _ => Ok(Details::None),
     };
     loaded.unwrap_or_else(Details::Failed)
+}
+
+/// Renders a view of the event log. It runs in a worker, because a full log takes more memory than the daemon may keep.
+pub fn render_log_page(user: &User, page: &LogPage) -> Result<String, String> {
+    let shown = live_state::read("");
+    let ClusterState::Running(running) = &shown.scene else {
+        return Err("the cluster is not running".into());
+    };
+    if !shown.is_whole_for(user) {
+        return Err("permission denied".into());
+    }
+
+    let log = EventLog::read(Some(&running.snapshot)).map_err(|error| error.to_string())?;
+    let viewer = Viewer {
+        user: user.name.clone(),
+        rights: page.rights,
+        language: page.language,
+        here: shown.here.clone(),
+        port: page.port,
+        now_s: sys::clock::now_s(),
+        zone: base::iso8601::Zone::Local(sys::clock::utc_offset_s),
+        permits: Arc::default(),
+        watchdogs: Arc::default(),
+        other_clusters: Arc::default(),
+        jobs: Arc::default(),
+        details: Details::Events(Arc::new(log)),
+    };
+    Ok(web::view_alone(&shown.scene, &View::at(&page.address).unwrap_or_default(), &viewer))
 }
 
 async fn blocking<T: Send + 'static>(

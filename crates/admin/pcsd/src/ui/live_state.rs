@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 
 use base::ExitCode;
 use pacemaker_client::{Cib, Error};
-use snapshot::history::EventLog;
+
 use snapshot::live::Facts;
 use snapshot::{Snapshot, live};
-use tokio::sync::{OnceCell, watch};
+use tokio::sync::watch;
 use web::{ClusterState, Language, Rights, Running, Stopped, View};
 use xml::Document;
 
@@ -41,8 +41,6 @@ pub struct Observed {
     is_filtered: bool,
     /// Those ACLs let the user change nothing.
     has_no_write_access: bool,
-    /// The whole event log, read when a view first needs it. A new entry causes a new state.
-    pub event_log: OnceCell<Arc<EventLog>>,
     views: Mutex<HashMap<Key, Arc<str>>>,
 }
 
@@ -65,14 +63,7 @@ impl Latest {
 
 impl Observed {
     fn new(scene: ClusterState, here: String) -> Observed {
-        Observed {
-            scene,
-            here,
-            is_filtered: false,
-            has_no_write_access: false,
-            event_log: OnceCell::new(),
-            views: Mutex::default(),
-        }
+        Observed { scene, here, is_filtered: false, has_no_write_access: false, views: Mutex::default() }
     }
 
     /// A state that discloses nothing.
@@ -174,6 +165,7 @@ pub fn read(user: &str) -> Observed {
                 let is_filtered = !user.is_empty() && user != SUPERUSER;
                 if is_filtered {
                     facts.log_entries.clear();
+                    facts.published.hide();
                 }
                 Observed { is_filtered, ..shown(overview.cib, facts) }
             }

@@ -3,7 +3,7 @@
 pub mod actions;
 pub mod cluster_list;
 pub mod context;
-mod details;
+pub mod details;
 mod form_data;
 pub mod jobs;
 pub mod live_state;

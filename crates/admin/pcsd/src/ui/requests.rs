@@ -29,7 +29,9 @@ pub fn preview(panel: &Panel) -> Option<Preview> {
             Some(Preview::Operation(Operation::Node(name, N::Standby(true))))
         }
         Some(Operation::RemoveVirtualIp(id)) => Some(Preview::Operation(Operation::Resource(id, R::Delete))),
-        Some(operation @ Operation::Resource(..)) => Some(Preview::Operation(operation)),
+        Some(operation @ (Operation::Resource(..) | Operation::Node(_, N::Drain))) => {
+            Some(Preview::Operation(operation))
+        }
         Some(operation) => operation.changes_only_cib().then_some(Preview::Operation(operation)),
     }
 }
@@ -109,7 +111,8 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
         "device-test" => Operation::TestFenceDevice(text("resource")),
         "ungroup" => resource(R::RemoveFromGroup(text("group"))),
 
-        "standby" => node(N::Standby(true)),
+        "standby" => node(N::Drain),
+        "standby-anyway" => node(N::Standby(true)),
         "unstandby" => node(N::Standby(false)),
         "maintenance" => node(N::Maintenance(true)),
         "unmaintenance" => node(N::Maintenance(false)),
@@ -280,7 +283,7 @@ mod tests {
         let of = |name| preview(&Panel::new(find(name).unwrap(), Form::parse("node=n1"), Vec::new()));
         assert_eq!(of("fence"), Some(Preview::NodeLoss("n1".into())));
         assert_eq!(of("down"), of("fence"));
-        assert_eq!(of("node-stop"), of("standby"));
+        assert_eq!(of("node-stop"), of("standby-anyway"));
         assert_eq!([of("confirm"), of("destroy"), of("sbd-enable")], [None, None, None]);
     }
 }

@@ -189,6 +189,15 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
     }
 }
 
+pub(super) fn drain(env: &mut Env<'_>, node: String, is_dry_run: bool) -> Result<(), Error> {
+    /// Shorter than the limit of a job, so that the drain itself says what it was waiting for.
+    const TIMEOUT_S: u64 = 240;
+    admin::maintenance::drain(
+        env,
+        &admin::maintenance::Drain { node, may_stop: Vec::new(), timeout_s: TIMEOUT_S, is_dry_run },
+    )
+}
+
 fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<(), Error> {
     use NodeOperation as N;
     let names = vec![name.clone()];
@@ -200,6 +209,7 @@ fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<
     };
     match operation {
         N::Standby(enabled) => node::set_mode(env, &mode(node::Mode::Standby, enabled, names)),
+        N::Drain => drain(env, name, false),
         N::Maintenance(enabled) => node::set_mode(env, &mode(node::Mode::Maintenance, enabled, names)),
         N::SetAttributes(pairs) => node::set_attributes(env, &name, &Pairs(pairs)),
         N::SetUtilization(pairs) => {

@@ -143,6 +143,8 @@ pub enum ResourceOperation {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NodeOperation {
     Standby(bool),
+    /// Standby, unless it takes a service down.
+    Drain,
     Maintenance(bool),
     SetAttributes(Pairs),
     SetUtilization(Pairs),

@@ -9,7 +9,7 @@ use simulate::what_if::{self, Outlook, Scenario, Trial, live_quorum};
 use xml::Document;
 
 use super::execute;
-use super::operation::{Operation, ResourceOperation};
+use super::operation::{NodeOperation, Operation, ResourceOperation};
 use super::protocol::Preview;
 
 reports! {
@@ -86,6 +86,10 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
             let disabled = changed(env, trial, |env| resource::disable(env, &request))?;
             trial.stop_for_restart(&id, disabled).map_err(failed)?;
             changed(env, trial, |env| resource::enable(env, &request))?
+        }
+        Operation::Node(node, NodeOperation::Drain) => {
+            execute::drain(env, node.clone(), true)?;
+            return apply(env, trial, Operation::Node(node, NodeOperation::Standby(true)));
         }
         operation if operation.changes_only_cib() => changed(env, trial, |env| execute::run(env, operation))?,
         _ => return Err(StoreError::NeedsCluster.into()),

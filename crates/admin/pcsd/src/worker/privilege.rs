@@ -16,6 +16,7 @@ impl Request {
             // A preview changes only a copy of the CIB.
             Request::Preview(..)
             | Request::ClusterState
+            | Request::LogPage(_)
             | Request::NodeStatus { .. }
             | Request::PacemakerNodeStatus => Privilege::View,
         }]
@@ -61,6 +62,7 @@ fn of_node(operation: &NodeOperation) -> Privilege {
     use NodeOperation as N;
     match operation {
         N::Standby(_)
+        | N::Drain
         | N::Maintenance(_)
         | N::SetAttributes(_)
         | N::SetUtilization(_)

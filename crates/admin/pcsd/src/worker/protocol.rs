@@ -33,6 +33,17 @@ pub enum Request {
     PacemakerNodeStatus,
     /// Returns the text of `/metrics`.
     Metrics,
+    /// Returns the HTML of the view, or why it is missing.
+    LogPage(LogPage),
+}
+
+/// A view that needs the whole event log.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LogPage {
+    pub address: String,
+    pub rights: web::Rights,
+    pub language: Language,
+    pub port: u16,
 }
 
 /// What to simulate on a copy of the CIB.

@@ -190,7 +190,13 @@ pub const ACTIONS: &[Action] = &[
         "La dirección está en un nodo sano y pasa a otro cuando falla ese nodo, su enlace de red o el servicio.",
     ),
     // Nodes.
-    action("standby", ("Standby", "Poner en standby"), "node", "node standby {node}"),
+    action("standby", ("Standby", "Poner en standby"), "node", "relevo drain {node}"),
+    action(
+        "standby-anyway",
+        ("Standby without checks", "Poner en standby sin comprobar"),
+        "node",
+        "node standby {node}",
+    ),
     action("unstandby", ("Unstandby", "Quitar de standby"), "node", "node unstandby {node}"),
     noted(
         action("maintenance", ("Maintenance", "Poner en mantenimiento"), "node", "node maintenance {node}"),

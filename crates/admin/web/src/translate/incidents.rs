@@ -148,7 +148,10 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
             parts.extend(named("sin servicio", |one| one.is_ongoing() && !one.is_promotion));
             parts.extend(named("sin instancia promovida", |one| one.is_ongoing() && one.is_promotion));
         }
-        State::Unobserved => parts.push("este nodo estaba caído o aislado y no observó el resultado".into()),
+        State::Unobserved => {
+            let observer = incident.observer.as_deref().unwrap_or("este nodo");
+            parts.push(format!("{observer} estaba caído o aislado y no observó el resultado"));
+        }
         State::Resolved if had_no_quorum => parts.push("ha vuelto el quórum".into()),
         State::Resolved if incident.outages.is_empty() && !incident.unobserved.is_empty() => {}
         State::Resolved if incident.outages.is_empty() => parts.push("no se observó inactividad".into()),

@@ -1,7 +1,7 @@
 //! Incidents: on the overview, as a list, and as a report.
 
 use event_log::history::{Outage, duration};
-use event_log::incident::{Incident, State, Trigger, Wait};
+use event_log::incident::{Incident, Severity, State, Trigger, Wait};
 use maud::{Markup, html};
 use status::Remedy;
 
@@ -34,7 +34,10 @@ fn title(l: Language, incident: &Incident) -> String {
 
 fn state(l: Language, incident: &Incident) -> Markup {
     match incident.state {
-        State::Open => pill(Tone::Bad, l.say("Open", "Abierto")),
+        State::Open if incident.severity() == Severity::Critical => {
+            pill(Tone::Bad, l.say("Open, critical", "Abierto, crítico"))
+        }
+        State::Open => pill(Tone::Warn, l.say("Open, warning", "Abierto, aviso")),
         State::Resolved => pill(Tone::Quiet, l.say("Resolved", "Resuelto")),
         State::Unobserved => pill(Tone::Quiet, l.say("End not observed", "Final no observado")),
     }
@@ -49,9 +52,11 @@ pub(super) fn current(incidents: &[Incident], viewer: &Viewer) -> Markup {
     html! {
         div.notices #incidents {
             @for incident in open.iter().take(OPEN_MAX) {
-                div.notice.bad.incident {
+                @let tone = if incident.severity() == Severity::Critical { Tone::Bad } else { Tone::Warn };
+            div class={ "notice " (tone.class()) " incident" } {
                     div {
-                        small { (l.say("Open incident, since ", "Incidente abierto desde ")) (time(viewer, incident.began_ms / 1_000)) }
+                        (state(l, incident)) " "
+                    small { (l.say("Incident ", "Incidente ")) (incident.id) (l.say(", since ", ", desde ")) (time(viewer, incident.began_ms / 1_000)) }
                         h2 { (title(l, incident)) }
                         p { (outcome(l, incident, viewer.now_ms())) }
                         @if let Some(failure) = incident.unresolved_failure() { (agent_errors(viewer, &failure.resource, &failure.node, &failure.stderr)) }
@@ -133,6 +138,7 @@ pub(super) fn one(id: &str, view: &View, viewer: &Viewer) -> Markup {
         (tabs(viewer, view))
         section.panel {
             dl {
+                dt { (name) } dd { code { (incident.id) } }
                 dt { (l.say("Began", "Comienzo")) } dd { (time(viewer, incident.began_ms / 1_000)) }
                 @if incident.state == State::Resolved { dt { (l.say("Ended", "Final")) } dd { (time(viewer, incident.updated_ms / 1_000)) } }
                 @if let Some(change) = &incident.change { dt { (l.say("Preceded by", "Precedido por")) } dd { (change.text(l)) } }

@@ -6,7 +6,7 @@ use snapshot::Snapshot;
 
 use crate::components::{act, act_on, pill, tabs, time};
 use crate::phrases::Tone;
-use crate::{Details, View, Viewer};
+use crate::{View, Viewer};
 
 pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
@@ -31,7 +31,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         )) }
         section.panel {
             h2 { (l.say("Targets", "Destinos")) }
-            ul.rows { @for target in &snapshot.notification_targets { (row(target, view, viewer)) } }
+            ul.rows { @for target in &snapshot.notification_targets { (row(snapshot, target, view, viewer)) } }
             @if snapshot.notification_targets.is_empty() { p.soft { (l.say("No targets.", "No hay destinos.")) } }
         }
         @if viewer.rights.allow(privileges::Privilege::Configure) {
@@ -43,7 +43,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     }
 }
 
-fn row(target: &Target, view: &View, viewer: &Viewer) -> Markup {
+fn row(snapshot: &Snapshot, target: &Target, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let kind = match target.channel {
         Channel::Mail { .. } => l.say("Mail", "Correo"),
@@ -51,10 +51,7 @@ fn row(target: &Target, view: &View, viewer: &Viewer) -> Markup {
         Channel::Chat { .. } => "Chat",
         Channel::Script { .. } => "Script",
     };
-    let last = match &viewer.details {
-        Details::Events(log) => target.last_attempt(&log.entries),
-        _ => None,
-    };
+    let last = snapshot.last_attempts.get(&target.id);
     html! {
         li {
             div {

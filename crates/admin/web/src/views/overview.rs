@@ -2,7 +2,8 @@
 
 use maud::{Markup, html};
 use simulate::why::Reason;
-use snapshot::health::{Level, Problem, Reason as HealthReason};
+use snapshot::health::Level;
+use snapshot::health::Reason::{LastVote, LinkDown};
 use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot, State, Warning, Weight};
 use status::Remedy;
 
@@ -37,11 +38,11 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let is_detailed = services.len() <= DETAILED_MAX;
     html! {
         h1.unseen { (snapshot.cluster_name) }
+        (health(l, snapshot))
         (super::incidents::current(&snapshot.incidents, viewer))
         (tiles(l, snapshot, &services))
         @if !serious.is_empty() { ul.notices { @for one in serious { (warning(viewer, view, one)) } } }
         (problems(snapshot, &services, view, viewer))
-        (health(l, snapshot))
         @if !first.is_empty() { ul.notices { @for one in first { (warning(viewer, view, one)) } } }
         @if !more.is_empty() {
             details {
@@ -77,13 +78,7 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
         snapshot.nodes.iter().filter(|node| node.bundle.is_none() && test(node.state)).count()
     };
     let (all, online, usable) = (nodes(|_| true), nodes(NodeState::is_there), nodes(NodeState::is_usable));
-    let node_tone = if online < all {
-        Tone::Bad
-    } else if usable < all {
-        Tone::Warn
-    } else {
-        Tone::Good
-    };
+    let node_tone = if usable < all { Tone::Warn } else { Tone::Good };
     let node_value = say!(l, "{online} of {all} online", "{online} de {all} en línea");
     let node_detail = match nodes(|state| {
         matches!(state, NodeState::Standby | NodeState::StandbyOnFail | NodeState::Maintenance)
@@ -100,17 +95,8 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
     let running_as = |level| {
         services.iter().filter(|one| one.state == State::Running && one.health == Some(level)).count()
     };
-    let resource_tone = if stopped + failed + unknown + running_as(Level::Down) > 0 {
-        Tone::Bad
-    } else if running_as(Level::Degraded) + running_as(Level::Unknown) > 0 {
-        Tone::Warn
-    } else if started + disabled < all {
-        Tone::Busy
-    } else if started == 0 {
-        Tone::Quiet
-    } else {
-        Tone::Good
-    };
+    let worst = snapshot.health.services.values().max().copied();
+    let resource_tone = phrases::health(l, worst.unwrap_or(Level::Stopped)).0;
     let resource_value = say!(l, "{started} of {all} started", "{started} de {all} iniciados");
     let resource_detail = counts(&[
         (running_as(Level::Down), l.say("Down", "Caídos")),
@@ -129,7 +115,14 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
     let links = (all > 0).then(|| say!(l, "{up} of {all} links up", "{up} de {all} enlaces activos"));
     let quorum_detail = votes.into_iter().chain(links).collect::<Vec<_>>().join(" · ");
     let (quorum_tone, quorum) = match snapshot.has_quorum {
-        true => (if up < all { Tone::Warn } else { Tone::Good }, l.say("Quorate", "Con quórum")),
+        true => (
+            if snapshot.health.problems.iter().any(|it| matches!(it.reason, LastVote | LinkDown { .. })) {
+                Tone::Warn
+            } else {
+                Tone::Good
+            },
+            l.say("Quorate", "Con quórum"),
+        ),
         false => (Tone::Bad, l.say("No quorum", "Sin quórum")),
     };
 
@@ -223,13 +216,18 @@ fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &V
     }
 }
 
-/// The problems that the tiles and the list of stopped resources do not show.
+/// The verdict and the problems, as `relevo status` gives them.
 fn health(l: Language, snapshot: &Snapshot) -> Markup {
-    use HealthReason::{NoQuorum, NodeOffline, NodeUnclean, NotRunning, Unconfirmed};
-    let is_new =
-        |it: &&Problem| !matches!(it.reason, NoQuorum | NodeOffline | NodeUnclean | NotRunning | Unconfirmed);
-    let rows: Vec<Markup> = snapshot.health.problems.iter().filter(is_new).map(|it| problem(l, it)).collect();
-    html! { @if !rows.is_empty() { section.panel { h2 { (l.say("Health", "Salud")) } (folded_rows(l, &rows)) } } }
+    let (tone, verdict) = phrases::health(l, snapshot.health.level);
+    let rows: Vec<Markup> = snapshot.health.problems.iter().map(|it| problem(l, it)).collect();
+    html! {
+        @if !rows.is_empty() {
+            section.panel #health { h2 { (l.say("Health", "Salud")) " " (pill(tone, verdict)) } (folded_rows(l, &rows)) }
+        }
+        @if snapshot.are_incidents_unknown {
+            p.soft { (l.say("Incidents: unknown, because ACLs hide them.", "Incidentes: desconocidos, porque las ACL los ocultan.")) }
+        }
+    }
 }
 
 /// The virtual IPs, and the nodes that have them.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{Action, Interval, OPEN, SETTLE_MS, Timed};
 use crate::Event;
@@ -75,20 +75,17 @@ pub struct Step {
 }
 
 /// The time for which a failover made a resource unavailable.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outage {
     pub resource: String,
     pub from_node: String,
     /// `None` if the log does not show its recovery.
     pub to_node: Option<String>,
     /// Ends at [`OPEN`] if the resource is still unavailable.
-    #[serde(skip)]
     pub time: Interval,
     /// The resource is a promotable clone, and had no promoted instance.
-    #[serde(skip)]
     pub is_promotion: bool,
     /// This node could not see whether or for how long the resource was unavailable.
-    #[serde(skip)]
     pub is_unobserved: bool,
 }
 
@@ -137,7 +134,7 @@ impl Failover {
         // Since when each node has waited for its fencing.
         let mut waiting: BTreeMap<&str, i64> = BTreeMap::new();
         for entry in incident.entries {
-            let timed = entries[entry];
+            let Some(&timed) = entries.get(entry) else { continue };
             let (phase, from_ms) = match &timed.entry.event {
                 Event::FencingRequested { node, .. } => {
                     waiting.entry(node).or_insert(timed.at_ms);

@@ -11,8 +11,9 @@ pub(crate) mod tests;
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
+use crate::incident::Incident;
 use crate::{Entry, Event};
 
 pub use failovers::{Cause, Failover, Outage, Phase, Step};
@@ -26,7 +27,7 @@ pub(crate) const SETTLE_MS: i64 = 10_000;
 pub const OPEN: i64 = i64::MAX;
 
 /// A half-open interval of Unix times in ms.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interval {
     pub from_ms: i64,
     pub to_ms: i64,
@@ -152,11 +153,7 @@ impl<'a> Replayed<'a> {
         current: Option<&'a BTreeMap<String, Current>>,
         is_running: bool,
     ) -> Self {
-        // If the clock was set back, the entries that follow keep the latest time until the clock has caught up.
-        let times = entries.iter().scan(i64::MIN, |latest_ms, entry| {
-            *latest_ms = entry.at_ms.max(*latest_ms);
-            Some(*latest_ms)
-        });
+        let times = steady_times(entries);
         let entries: Vec<_> =
             entries.iter().zip(times).map(|(entry, at_ms)| Timed { at_ms, entry }).collect();
         let gaps = gaps::find(&entries, is_running);
@@ -165,14 +162,40 @@ impl<'a> Replayed<'a> {
     }
 }
 
+/// The times of the entries in ascending order. Where the clock was set back, the earlier entries move back with it, so that
+/// the durations on both sides of the step are preserved.
+fn steady_times(entries: &[Entry]) -> Vec<i64> {
+    /// Threads and peers log slightly out of order, which is no step.
+    const JITTER_MS: i64 = 2_000;
+
+    let mut times = Vec::with_capacity(entries.len());
+    let mut offset_ms: i64 = 0;
+    let mut next_ms = OPEN;
+    for entry in entries.iter().rev() {
+        let at_ms = entry.at_ms.saturating_sub(offset_ms);
+        let ahead_ms = at_ms.saturating_sub(next_ms);
+        if ahead_ms > JITTER_MS {
+            offset_ms = offset_ms.saturating_add(ahead_ms);
+        }
+        next_ms = next_ms.min(at_ms);
+        times.push(next_ms);
+    }
+    times.reverse();
+    times
+}
+
 impl History {
     /// `entries` are [in order](crate::in_order). `current` has the configured primitives by id, or is `None` if the cluster
     /// is not running on this node.
     #[must_use]
-    pub fn new(entries: &[Entry], current: Option<&BTreeMap<String, Current>>) -> History {
+    pub fn new(
+        entries: &[Entry],
+        incidents: &[Incident],
+        current: Option<&BTreeMap<String, Current>>,
+    ) -> History {
         let log = Replayed::new(entries, current, current.is_some());
-        let incidents = crate::incident::finder::find(&log);
-        let failovers = incidents.into_iter().filter_map(|it| Failover::of(it, &log.entries)).collect();
+
+        let failovers = incidents.iter().cloned().filter_map(|it| Failover::of(it, &log.entries)).collect();
         let Replayed { mut resources, gaps, .. } = log;
         if let Some(current) = current {
             resources.retain(|id, _| current.contains_key(id));

@@ -54,7 +54,7 @@ fn on(nodes: &[(&str, bool)]) -> Current {
 }
 
 fn history(text: &str, current: &[(&str, Current)]) -> History {
-    History::new(&log(text), Some(&current.iter().map(|(id, now)| (id.to_string(), now.clone())).collect()))
+    derived(&log(text), Some(&current.iter().map(|(id, now)| (id.to_string(), now.clone())).collect()))
 }
 
 const ALL: Interval = Interval { from_ms: 0, to_ms: 100_000 };
@@ -164,12 +164,12 @@ fn time_that_the_log_does_not_cover_is_a_gap() {
         let text = format!("0 start vip n2 0; +20000 left n1; +30000 {interruption}; 60000 started n1");
         assert_eq!(gaps(&history(&text, &vip)), [(GapReason::NotRunning, 0, 60_000)]);
     }
-    let stopped = History::new(&log("0 start vip n1 0; 30000 joined n2"), None);
+    let stopped = derived(&log("0 start vip n1 0; 30000 joined n2"), None);
     assert_eq!(
         (gaps(&stopped), times(&stopped, "vip")),
         (vec![(GapReason::NotRunning, 30_000, 100_000)], [30_000, 0, 0, 70_000])
     );
-    assert_eq!(gaps(&History::new(&[], None)), [(GapReason::BeforeLog, 0, 100_000)]);
+    assert_eq!(gaps(&derived(&[], None)), [(GapReason::BeforeLog, 0, 100_000)]);
 }
 
 #[test]
@@ -244,4 +244,16 @@ fn durations_have_two_units() {
         [0, 1_500, 61_000, 3_600_000, 90_000_000].map(duration),
         ["0 s", "1.50 s", "1 min 1 s", "1 h", "1 d 1 h"]
     );
+}
+
+/// The history of a log of an earlier release.
+pub(crate) fn derived(entries: &[Entry], current: Option<&BTreeMap<String, Current>>) -> History {
+    let rows = crate::incident::legacy::convert(entries, current.is_some());
+    History::new(entries, &rows.into_iter().map(|row| row.incident).collect::<Vec<_>>(), current)
+}
+
+#[test]
+fn downtime_is_counted_on_both_sides_of_a_clock_that_is_set_back() {
+    let text = "7200000 start a n1 0; 7201000 stop a n1 0; 7203000 start a n1 0; 50000 joined n2; 60000 stop a n1 0; 63000 start a n1 0";
+    assert_eq!(history(text, &[("a", on(&[("n1", false)]))]).summary(ALL).resources[0].down_ms, 5_000);
 }

@@ -1,27 +1,30 @@
 //! Incidents: a failure, what the cluster did about it, and what was unavailable, as one record.
 //!
-//! [`find`] derives them from the event log alone, so the commands, the web UI and the notifications agree.
+//! They are stored in a [`table`], which the commands, the web UI and the notifications only print.
 
-pub(crate) mod finder;
+pub mod legacy;
 mod report;
-#[cfg(test)]
-mod tests;
+pub mod table;
+mod timeline;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::Entry;
+pub use timeline::locate;
+
 use crate::decision::Action;
 use crate::health::{Level, Problem, Reason};
-use crate::history::{Interval, Outage, Replayed};
+use crate::history::{Interval, OPEN, Outage};
 
 /// For how long after its end an incident is mentioned in the status.
 const RECENT_MS: i64 = 3_600_000;
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// The derived functions give its stored form. The trait `Serialize` gives the JSON for users.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Incident {
-    /// The [id](Entry::id) of the entry that opened it.
+    /// Random, unless an earlier release has opened it.
     pub id: String,
     /// When the cluster noticed it, as Unix time in ms.
     pub began_ms: i64,
@@ -39,8 +42,10 @@ pub struct Incident {
     pub duplicates: Vec<Problem>,
     /// The periods in it for which this node cannot tell what was running.
     pub unobserved: Vec<Interval>,
-    /// The DC has not reported the health since its last failure.
-    pub awaits_report: bool,
+    /// The node that opened it. During a partition, each side has its own incidents.
+    pub observer: Option<String>,
+    /// The services that it concerns, or else a few others, by id.
+    pub places: BTreeMap<String, Place>,
     /// Its failed operations, oldest first.
     pub failures: Vec<Failure>,
     /// One item for each node that was to be fenced.
@@ -52,17 +57,27 @@ pub struct Incident {
     pub waits: Vec<Wait>,
     /// The nodes that it has cost the cluster and that have not rejoined.
     pub absent_nodes: Vec<String>,
-    /// The indexes of its entries in the list from which it was derived, in ascending order.
+    /// The indexes of its entries in the list given to [`locate`], in ascending order.
+    #[serde(skip)]
     pub entries: Vec<usize>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+/// Where a service works, as of the last change of an incident.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Place {
+    /// Of a promotable clone, the nodes on which it is promoted.
+    pub nodes: Vec<String>,
+    /// Of a virtual IP.
+    pub address: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum State {
     Open,
     /// Each affected resource is healthy again or has been disabled, and each lost node is back.
     Resolved,
-    /// This node was down or separated from the others, and did not see how it ended.
+    /// Its observer was down or separated from the others, and did not see how it ended.
     Unobserved,
 }
 
@@ -89,7 +104,7 @@ impl Severity {
 }
 
 /// What began an incident. `Display` gives the English text.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
 pub enum Trigger {
     /// Nodes stopped answering. The cluster cannot tell a power failure from a hang or a network fault.
@@ -136,7 +151,7 @@ pub enum Trigger {
 }
 
 /// Why a node is fenced.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
 pub enum FenceCause {
     /// The reason is in the scheduler's words, such as `web failed there`.
@@ -152,7 +167,7 @@ pub enum FenceCause {
     Unknown,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fencing {
     pub node: String,
     pub cause: FenceCause,
@@ -163,7 +178,7 @@ pub struct Fencing {
 }
 
 /// A failed resource operation.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failure {
     pub at_ms: i64,
     pub resource: String,
@@ -175,7 +190,7 @@ pub struct Failure {
 }
 
 /// What an open incident waits for.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
 pub enum Wait {
     Fencing {
@@ -195,6 +210,46 @@ pub enum Wait {
 
 impl Incident {
     #[must_use]
+    pub fn new(id: String, began_ms: i64, trigger: Trigger) -> Incident {
+        Incident {
+            id,
+            began_ms,
+            updated_ms: began_ms,
+            state: State::Open,
+            trigger,
+            cause: None,
+            change: None,
+            problems: Vec::new(),
+            duplicates: Vec::new(),
+            unobserved: Vec::new(),
+            observer: None,
+            places: BTreeMap::new(),
+            failures: Vec::new(),
+            fencing: Vec::new(),
+            decisions: Vec::new(),
+            outages: Vec::new(),
+            waits: Vec::new(),
+            absent_nodes: Vec::new(),
+            entries: Vec::new(),
+        }
+    }
+
+    pub fn end(&mut self, state: State, at_ms: i64) {
+        self.state = state;
+        self.updated_ms = at_ms;
+        self.problems.clear();
+        self.waits.clear();
+        self.absent_nodes.clear();
+        for period in self.unobserved.iter_mut().filter(|it| it.to_ms == OPEN) {
+            period.to_ms = at_ms;
+        }
+        for outage in self.outages.iter_mut().filter(|it| it.is_ongoing()) {
+            outage.time.to_ms = outage.time.from_ms;
+            outage.is_unobserved = true;
+        }
+    }
+
+    #[must_use]
     pub fn is_open(&self) -> bool {
         self.state == State::Open
     }
@@ -211,8 +266,11 @@ impl Incident {
                 .any(|it| it.reason == Reason::FenceDeviceFailed && it.resource.as_deref() == Some(id))
         };
         let is_critical = self.unavailable().any(|id| !is_device(id))
-            || self.problems.iter().any(|problem| problem.level >= Level::Unknown)
-            || self.waits.iter().any(|wait| matches!(wait, Wait::Quorum | Wait::Fencing { .. }));
+            || self
+                .problems
+                .iter()
+                .any(|problem| problem.level >= Level::Unknown && problem.reason != Reason::Unmonitored)
+            || self.waits.contains(&Wait::Quorum);
         if is_critical { Severity::Critical } else { Severity::Warning }
     }
 
@@ -257,33 +315,21 @@ impl Incident {
         self.unobserved.iter().filter_map(|time| time.within(past)).map(Interval::length_ms).sum()
     }
 
-    /// The longest observed downtime of a resource, up to `now_ms`. The parts before and after a gap are added up.
+    /// The observed downtime of the resource that had the most, up to `now_ms`.
     #[must_use]
     pub fn downtime_ms(&self, now_ms: i64) -> u64 {
-        let mut before_gap_ms: BTreeMap<&str, u64> = BTreeMap::new();
-        let mut longest_ms = 0;
+        let mut totals_ms: BTreeMap<&str, u64> = BTreeMap::new();
         for outage in &self.outages {
-            let earlier_ms = before_gap_ms.remove(&*outage.resource).unwrap_or(0);
-            let total_ms = earlier_ms.saturating_add(outage.downtime_ms(now_ms));
-            if outage.is_unobserved {
-                before_gap_ms.insert(&outage.resource, total_ms);
-            }
-            longest_ms = longest_ms.max(total_ms);
+            let total_ms = totals_ms.entry(&outage.resource).or_default();
+            *total_ms = total_ms.saturating_add(outage.downtime_ms(now_ms));
         }
-        longest_ms
+        totals_ms.into_values().max().unwrap_or(0)
     }
 
     /// The resources that are still unavailable.
     pub fn unavailable(&self) -> impl Iterator<Item = &str> {
         self.outages.iter().filter(|outage| outage.is_ongoing()).map(|outage| outage.resource.as_str())
     }
-}
-
-/// All incidents, oldest first. `entries` are [in order](crate::in_order). `is_running` tells whether the cluster runs on
-/// this node; if not, no incident is known to be open.
-#[must_use]
-pub fn find(entries: &[Entry], is_running: bool) -> Vec<Incident> {
-    finder::find(&Replayed::new(entries, None, is_running))
 }
 
 /// The incidents that a status shows: the open ones, newest first, and then the one that ended last if it is recent.

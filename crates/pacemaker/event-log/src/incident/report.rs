@@ -1,11 +1,12 @@
 //! Incidents as English text and as JSON.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-use super::{Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
+use super::{Failure, FenceCause, Fencing, Incident, Severity, State, Trigger, Wait};
 use crate::format::{attribute_change, one_line};
 use crate::health::{Problem, Reason};
 use crate::history::{Interval, OPEN, Outage, duration};
@@ -125,6 +126,64 @@ impl Incident {
         one_line(&format!("{}; {}", self.title().trim_end_matches('.'), self.outcome(now_ms)))
     }
 
+    /// What has happened to the services and where they run now, and then why. A cause that blocks the recovery comes first.
+    #[must_use]
+    pub fn news(&self, now_ms: i64) -> String {
+        let is_blocked = self.waits.iter().any(|wait| matches!(wait, Wait::Quorum | Wait::Fencing { .. }));
+        if is_blocked || self.places.is_empty() {
+            return self.headline(now_ms);
+        }
+
+        let mut parts = self.services_now(now_ms);
+        let title = self.title();
+        parts.push(if self.is_open() { title } else { format!("cause: {title}") });
+        parts.extend(
+            self.fencing
+                .iter()
+                .filter(|it| it.fenced_by.is_some())
+                .map(|it| format!("{} was fenced", it.node)),
+        );
+        if let (Trigger::NodeLost { nodes, .. }, State::Resolved, []) =
+            (&self.trigger, self.state, &self.absent_nodes[..])
+        {
+            parts.push(format!("no longer missing: {}", nodes.join(", ")));
+        }
+        let further = self.further_problems().filter(|it| !it.is_missing_node());
+        parts.extend(further.take(NAMED_MAX).map(ToString::to_string));
+        parts.dedup();
+        one_line(&parts.join("; "))
+    }
+
+    /// One sentence for each set of services that have fared alike, the worst first.
+    fn services_now(&self, now_ms: i64) -> Vec<String> {
+        let downtime = duration(self.downtime_ms(now_ms));
+        let mut sets: BTreeMap<_, Vec<String>> = BTreeMap::new();
+        for (id, place) in &self.places {
+            let nodes = place.nodes.join(", ");
+            let fate = match self.outages.iter().rfind(|it| it.resource == *id) {
+                Some(it) if it.is_ongoing() && it.is_promotion => {
+                    (0, "has", "have", "no promoted instance".into())
+                }
+                Some(it) if it.is_ongoing() => (0, "is", "are", "unavailable".into()),
+                _ if nodes.is_empty() => (1, "is", "are", "not in service".into()),
+                Some(it) if !it.is_unobserved => {
+                    (2, "runs", "run", format!("on {nodes} after {downtime} of downtime"))
+                }
+                _ => (3, "runs", "run", format!("on {nodes}")),
+            };
+            let name =
+                place.address.as_ref().map_or_else(|| id.clone(), |address| format!("{id} ({address})"));
+            sets.entry(fate).or_default().push(name);
+        }
+
+        let mut sentences = Vec::new();
+        for ((_, singular, plural, rest), names) in sets.into_iter().take(NAMED_MAX) {
+            let names: Vec<&str> = names.iter().map(String::as_str).collect();
+            sentences.push(format!("{} {rest}", subject(&names, singular, plural)));
+        }
+        sentences
+    }
+
     /// What has come of it so far.
     #[must_use]
     pub fn outcome(&self, now_ms: i64) -> String {
@@ -162,9 +221,13 @@ impl Incident {
                     "have",
                     "no promoted instance",
                 ));
+                if self.severity() == Severity::Warning {
+                    parts.extend(self.services_now(now_ms));
+                }
             }
             State::Unobserved => {
-                parts.push("this node was down or cut off, and did not observe the outcome".into())
+                let observer = self.observer.as_deref().unwrap_or("this node");
+                parts.push(format!("{observer} was down or cut off, and did not observe the outcome"));
             }
             State::Resolved if had_no_quorum => parts.push("quorum has returned".into()),
             State::Resolved if self.outages.is_empty() && !self.unobserved.is_empty() => {}
@@ -271,7 +334,7 @@ impl Incident {
         steps
     }
 
-    /// The whole record as plain text that is also valid Markdown. `entries` are those from which it was derived, and `time`
+    /// The whole record as plain text that is also valid Markdown. `entries` are those given to [`locate`](super::locate), and `time`
     /// formats a Unix time in ms.
     #[must_use]
     pub fn report(&self, entries: &[Entry], now_ms: i64, time: &dyn Fn(i64) -> String) -> String {
@@ -291,6 +354,7 @@ impl Incident {
                 time(period.to_ms.min(now_ms))
             ));
         }
+        facts.extend(self.observer.as_ref().map(|node| format!("Observed by: {node}")));
         facts.push(format!("Outcome: {}", self.outcome(now_ms)));
         let mut text = section(&format!("Incident {} ({})", self.id, self.state), facts);
         text += &section("Next steps", self.next_steps());
@@ -369,6 +433,7 @@ impl Serialize for Incident {
         };
         let period = |time: &Interval| json!({"began_ms": time.from_ms, "ended_ms": (time.to_ms != OPEN).then_some(time.to_ms)});
         json!({
+            "observer": self.observer, "places": self.places,
             "id": self.id, "state": self.state, "summary": self.headline(self.updated_ms), "trigger": self.trigger,
             "began_ms": self.began_ms, "ended_ms": (self.state == State::Resolved).then_some(self.updated_ms),
             "outages": self.outages.iter().map(outage).collect::<Vec<_>>(), "failures": self.failures,

@@ -1,23 +1,22 @@
 //! Who is notified of incidents, and which messages are due.
 //!
-//! Each attempt is recorded in the event log of all nodes, so a new DC continues where the previous one stopped.
+//! Each attempt is recorded in the table of incidents, so any node can continue where another stopped.
 
 mod options;
 mod outbox;
 
 use cib_model::nvset::{self, SetKind};
 pub use options::Options;
-pub use outbox::{Due, Outbox};
+pub use outbox::{Due, Outbox, Turn};
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
 use crate::incident::Severity;
-use crate::{Entry, Event};
 
 /// An alert that selects this node attribute is a notification target. The attribute is never set, so upstream and earlier
 /// releases never run the alert's agent.
 pub const MARKER: &str = "relevo-incident";
-/// The parameter with [`Target::since_s`].
+/// The parameter with the Unix time at which a target was added. Only earlier releases read it.
 pub const SINCE: &str = "since";
 /// The private node attribute whose value is a [`Test`].
 pub const TEST_ATTRIBUTE: &str = "relevo-notify-test";
@@ -28,8 +27,7 @@ pub struct Target {
     pub id: String,
     pub channel: Channel,
     pub options: Options,
-    /// When it was added, as Unix time. Of earlier incidents, only open ones are sent to it.
-    pub since_s: i64,
+
     pub is_enabled: bool,
 }
 
@@ -142,18 +140,8 @@ impl Target {
             id: alert.attr("id")?.to_string(),
             channel,
             options: Options::read(optional),
-            since_s: text(SINCE).parse().unwrap_or(0),
-            is_enabled: nvset::value(alert, SetKind::Meta, "enabled").is_none_or(base::is_true),
-        })
-    }
 
-    /// The latest attempt to send something to this target, with its time.
-    #[must_use]
-    pub fn last_attempt<'a>(&self, entries: &'a [Entry]) -> Option<(i64, &'a Attempt)> {
-        let own = entries.iter().rev().take_while(|entry| entry.at_ms / 1_000 >= self.since_s);
-        own.into_iter().find_map(|entry| match &entry.event {
-            Event::Notified(attempt) if attempt.target == self.id => Some((entry.at_ms, attempt)),
-            _ => None,
+            is_enabled: nvset::value(alert, SetKind::Meta, "enabled").is_none_or(base::is_true),
         })
     }
 }
@@ -175,15 +163,6 @@ pub struct Attempt {
     /// The pause that the server has asked for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after_s: Option<u32>,
-}
-
-/// A line that the delivering process writes to the daemon.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Progress {
-    Attempted(Attempt),
-    /// The next message is due in this many ms.
-    Pending(u64),
 }
 
 /// The exchange in which a command has a node's daemon send a test message.

@@ -16,6 +16,9 @@ pub struct Options {
     pub max_bytes: Option<usize>,
     /// Messages per hour.
     pub rate_limit: Option<u32>,
+    pub is_critical_only: bool,
+    /// Messages have the whole report instead of a few lines.
+    pub has_report: bool,
 }
 
 fn header_name(number: usize) -> String {
@@ -32,6 +35,8 @@ impl Options {
             user: value("user"),
             password: value("password"),
             requires_starttls: value("starttls").is_some_and(|it| base::is_true(&it)),
+            is_critical_only: value("critical_only").is_some_and(|it| base::is_true(&it)),
+            has_report: value("report").is_some_and(|it| base::is_true(&it)),
             max_bytes: value("max_bytes").and_then(|it| it.parse().ok()),
             rate_limit: value("rate_limit").and_then(|it| it.parse().ok()),
         }
@@ -46,6 +51,8 @@ impl Options {
             ("user", self.user.clone()),
             ("password", self.password.clone()),
             ("starttls", self.requires_starttls.then(|| "true".into())),
+            ("critical_only", self.is_critical_only.then(|| "true".into())),
+            ("report", self.has_report.then(|| "true".into())),
             ("max_bytes", self.max_bytes.map(|it| it.to_string())),
             ("rate_limit", self.rate_limit.map(|it| it.to_string())),
         ];

@@ -14,6 +14,7 @@ use runner::Ended;
 use runner::command::OCF_REASON;
 
 use crate::events::announcements::{Announcer, now_ms};
+use crate::events::event_store;
 
 /// The most failures that wait for the thread. The errors of further ones are only in the log file.
 const WAITING_MAX: usize = 100;
@@ -43,11 +44,9 @@ impl AgentErrors {
     pub fn start(log_file: Option<PathBuf>, announcer: Announcer) -> AgentErrors {
         let (failures, waiting) = sync_channel::<(Entry, Call, Mask)>(WAITING_MAX);
         std::thread::spawn(move || {
-            for (entry, call, mut mask) in waiting {
+            for (entry, call, mask) in waiting {
                 let Event::Operation { resource, operation, node, .. } = entry.event else { continue };
-                for secret in runner::secrets::all(Path::new(runner::secrets::DIRECTORY)) {
-                    mask.add(&secret);
-                }
+                let mask = event_store::with_stored_secrets(mask);
                 let log = log_file.as_deref().and_then(|file| end_of(file).ok()).unwrap_or_default();
                 let lines = call.lines(&log, mask);
                 if !lines.is_empty() {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
-use event_log::{Entry, Event};
+use event_log::{Change, Entry, Event};
 use pacemaker_core::Group;
 use sys::poll::EventFd;
 
@@ -17,10 +17,16 @@ pub fn now_ms() -> i64 {
     (sys::clock::realtime_ns() / 1_000_000) as i64
 }
 
+enum News {
+    Event(Box<Entry>),
+    /// A message about the table of incidents.
+    Incidents(String),
+}
+
 /// Lets other threads have events announced.
 #[derive(Clone)]
 pub struct Announcer {
-    entries: SyncSender<Entry>,
+    entries: SyncSender<News>,
     wake: Arc<EventFd>,
 }
 
@@ -31,8 +37,16 @@ impl Announcer {
     }
 
     pub fn announce(&self, entry: Entry) {
+        self.send(News::Event(Box::new(entry)));
+    }
+
+    pub fn send_incidents(&self, text: String) {
+        self.send(News::Incidents(event_sync::incidents(text)));
+    }
+
+    fn send(&self, news: News) {
         // Otherwise the daemon has ended.
-        if self.entries.send(entry).is_ok() {
+        if self.entries.send(news).is_ok() {
             self.wake.notify();
         }
     }
@@ -40,7 +54,7 @@ impl Announcer {
 
 /// The event loop's end of the [`Announcer`]s.
 pub struct Announcements {
-    entries: Receiver<Entry>,
+    entries: Receiver<News>,
     pub wake: Arc<EventFd>,
 }
 
@@ -53,30 +67,36 @@ impl Daemon {
     /// Call once per iteration of the event loop.
     pub(crate) fn follow_health(&mut self) {
         self.notifier.follow(&self.pacemaker);
-        match self.health.follow(&self.pacemaker, sys::clock::monotonic_ms()) {
-            Some(report) if self.pacemaker.controller().is_dc() => self.announce(report),
-            Some(report) => self.note(report),
-            None => {}
-        }
+        self.health.follow(&self.pacemaker, sys::clock::monotonic_ms());
     }
 
     pub(crate) fn take_announcements(&mut self) {
         self.announcements.wake.clear();
-        while let Ok(entry) = self.announcements.entries.try_recv() {
-            self.announce(entry);
+        while let Ok(news) = self.announcements.entries.try_recv() {
+            match news {
+                News::Event(entry) => self.announce(*entry),
+                News::Incidents(message) => self.send_if_room(message),
+            }
         }
     }
 
     pub(crate) fn announce(&mut self, entry: Entry) {
+        self.send_if_room(event_sync::announcement(&entry));
+        self.note(entry);
+    }
+
+    fn send_if_room(&mut self, message: String) {
         // A full queue would count as the loss of Corosync, which the event log must never cause.
         if self.bus.iter().any(|member| member.group == Group::Manager && member.has_room()) {
-            self.send(Group::Manager, None, event_sync::announcement(&entry));
+            self.send(Group::Manager, None, message);
         }
-        self.note(entry);
     }
 
     /// Adds an entry to this node's event log.
     pub(crate) fn note(&mut self, mut entry: Entry) {
+        if is_routine(&entry.event) {
+            return;
+        }
         if entry.id.is_none() && !entry.is_late {
             entry.id = match (&entry.event, &self.departure) {
                 (Event::Lost { .. } | Event::Stalled { .. }, Some(departure)) => Some(departure.ring_id()),
@@ -93,7 +113,17 @@ impl Daemon {
         }
         self.health.note(&entry);
         self.agent_errors.follow(&entry, &self.identity.name, self.pacemaker.copy());
-        self.notifier.note_event();
+
         self.event_writer.note(entry);
     }
+}
+
+/// Whether an agent has only updated the timestamp that it keeps in a permanent node attribute, as those of SAP HANA and Azure
+/// do in each monitor. Such changes would push everything else out of the log.
+fn is_routine(event: &Event) -> bool {
+    let Event::Changed { changes, .. } = event else { return false };
+    changes.iter().all(|change| match Change::from_stored(change) {
+        Change::Pair { name, .. } => name.starts_with("lpa_") || name.starts_with("azure-events"),
+        _ => false,
+    })
 }

@@ -69,13 +69,7 @@ fn write(directory: &Path, waiting: &Receiver<Entry>) {
     let (mut file, mut last_failed) = (None, None);
     while let Ok(first) = waiting.recv() {
         let entries = std::iter::once(first).chain(waiting.try_iter().take(WAITING_MAX));
-        let lines = entries.map(|entry| {
-            let failed = match &entry.event {
-                Event::Operation { resource, failure: Some(_), .. } => Some(resource.clone()),
-                _ => None,
-            };
-            with_interruption(without_stored_secrets(entry), std::mem::replace(&mut last_failed, failed))
-        });
+        let lines = entries.map(|entry| completed(entry, &mut last_failed));
         let text: String = lines.map(|entry| entry.to_line() + "\n").collect();
         store(directory, Path::new(OVERFLOW_DIRECTORY), &mut file, &text);
     }
@@ -93,16 +87,37 @@ fn store(directory: &Path, overflow: &Path, file: &mut Option<File>, text: &str)
     }
 }
 
-/// Masks the secrets of `cibsecret`. They are on the disk, which the event loop must not wait for.
-fn without_stored_secrets(mut entry: Entry) -> Entry {
-    if !entry.event.agent_texts().is_empty() {
-        let mut mask = Mask::default();
-        for secret in runner::secrets::all(Path::new(runner::secrets::DIRECTORY)) {
-            mask.add(&secret);
+/// The whole log, in order.
+pub fn entries() -> Vec<Entry> {
+    let mut entries = Vec::new();
+    for directory in [DIRECTORY, OVERFLOW_DIRECTORY] {
+        for bytes in [OLD, FILE].into_iter().filter_map(|name| fs::read(Path::new(directory).join(name)).ok())
+        {
+            entries.extend(String::from_utf8_lossy(&bytes).lines().filter_map(Entry::read));
         }
-        mask.apply_to(&mut entry);
     }
-    entry
+    event_log::in_order(entries)
+}
+
+/// Adds the secrets of `cibsecret`, which are on the disk.
+pub fn with_stored_secrets(mut mask: Mask) -> Mask {
+    for secret in runner::secrets::all(Path::new(runner::secrets::DIRECTORY)) {
+        mask.add(&secret);
+    }
+    mask
+}
+
+/// Does the work on an entry that the event loop must not wait for. `last_failed` is carried from one entry to the next.
+pub fn completed(mut entry: Entry, last_failed: &mut Option<String>) -> Entry {
+    if !entry.event.agent_texts().is_empty() {
+        with_stored_secrets(Mask::default()).apply_to(&mut entry);
+    }
+
+    let failed = match &entry.event {
+        Event::Operation { resource, failure: Some(_), .. } => Some(resource.clone()),
+        _ => None,
+    };
+    with_interruption(entry, std::mem::replace(last_failed, failed))
 }
 
 /// Adds the time that it took to detect a node's loss. It is queried here to keep the main thread free during recovery.

@@ -6,11 +6,10 @@ use std::path::{Path, PathBuf};
 
 use base::NodeId;
 use event_log::{Entry, Event};
+use pacemaker_wire::own::events::Message;
 use sys::background::Lookup;
 use xml::{Document, Element};
 
-/// Task name of these messages. Upstream Pacemaker ignores unknown tasks.
-const TASK: &str = "relevo_story";
 /// Bytes read from the end of the file: about 1,500 entries.
 const LATEST_BYTES: u64 = 256 << 10;
 
@@ -25,40 +24,26 @@ impl Gap {
     /// `None` if the disk hangs.
     pub fn before(now_ms: i64, file: &Path) -> Option<Gap> {
         static LAST: Lookup<PathBuf, Option<i64>> = Lookup::new();
-        let last = LAST.current(file.into(), |file| latest(file).iter().map(|entry| entry.at_ms).max())?;
+        let last = LAST
+            .current(file.into(), |file| event_log::in_order(latest(file)).last().map(|entry| entry.at_ms))?;
         Some(Gap { since_ms: last.unwrap_or(0), until_ms: now_ms })
     }
 
     /// Reads the entries of this gap from the disk, and builds the answer.
     pub fn answer(self, file: &Path) -> String {
-        let mut answer = Document::new(TASK);
-        let root = answer.root();
-        answer.set_attr(root, "crm_task", TASK);
+        let mut lines = Vec::new();
         for entry in latest(file) {
             let is_news = !matches!(entry.event, Event::Started { .. });
             if is_news && self.since_ms < entry.at_ms && entry.at_ms < self.until_ms {
-                answer.append_with(root, "entry", &[("line", &entry.to_line())]);
+                lines.push(entry.to_line());
             }
         }
-        answer.to_text()
+        Message::Answer(lines).encode().to_text()
     }
 
     /// Builds the request to the node with this id.
     pub fn question(self, node: NodeId) -> Document {
-        let mut message = Document::new(TASK);
-        let root = message.root();
-        message.set_attr(root, "crm_task", TASK);
-        message.set_attr(root, "node", &node.to_string());
-        message.set_attr(root, "since_ms", &self.since_ms.to_string());
-        message.set_attr(root, "until_ms", &self.until_ms.to_string());
-        message
-    }
-
-    /// The gap requested by a message addressed to node `own`.
-    fn asked(message: Element<'_>, own: NodeId) -> Option<Gap> {
-        let number = |name: &str| message.attr(name)?.parse::<i64>().ok();
-        let is_own = number("node") == Some(i64::from(own.0));
-        is_own.then_some(Gap { since_ms: number("since_ms")?, until_ms: number("until_ms")? })
+        Message::Question { node, since_ms: self.since_ms, until_ms: self.until_ms }.encode()
     }
 }
 
@@ -70,31 +55,31 @@ pub enum SyncAction {
     Entries(Vec<Entry>),
     /// The sender announces an event that has just happened.
     Announced(Box<Entry>),
+    /// Pass this to the table of incidents.
+    Incidents(String),
 }
 
-/// The message that announces an event. An earlier release reads it as an answer without entries.
 pub fn announcement(entry: &Entry) -> String {
-    let mut message = Document::new(TASK);
-    message.set_attr(message.root(), "crm_task", TASK);
-    message.set_attr(message.root(), "announced", &entry.to_line());
-    message.to_text()
+    Message::Announcement(entry.to_line()).encode().to_text()
+}
+
+pub fn incidents(update: String) -> String {
+    Message::Incidents(update).encode().to_text()
 }
 
 /// Parses a message; `None` if it is of another kind or not for this node.
 pub fn read(message: Element<'_>, own: NodeId) -> Option<SyncAction> {
-    if message.attr("crm_task") != Some(TASK) {
-        return None;
+    match Message::decode(message)? {
+        Message::Question { node, since_ms, until_ms } => {
+            (node == own).then_some(SyncAction::Answer(Gap { since_ms, until_ms }))
+        }
+        Message::Answer(lines) => {
+            let entries = lines.iter().filter_map(|line| Entry::read(line));
+            Some(SyncAction::Entries(entries.map(|entry| Entry { is_late: true, ..entry }).collect()))
+        }
+        Message::Announcement(line) => Some(SyncAction::Announced(Box::new(Entry::read(&line)?))),
+        Message::Incidents(update) => Some(SyncAction::Incidents(update)),
     }
-    if let Some(line) = message.attr("announced") {
-        return Some(SyncAction::Announced(Box::new(Entry::read(line)?)));
-    }
-    if let Some(gap) = Gap::asked(message, own) {
-        return Some(SyncAction::Answer(gap));
-    }
-    let lines = message.children_named("entry").filter_map(|entry| entry.attr("line"));
-    Some(SyncAction::Entries(
-        lines.filter_map(Entry::read).map(|entry| Entry { is_late: true, ..entry }).collect(),
-    ))
 }
 
 fn latest(file: &Path) -> Vec<Entry> {
@@ -132,10 +117,7 @@ mod tests {
 
         let question = Gap { since_ms: 10, until_ms: 50 }.question(NodeId(3));
         let sent = Document::parse(&question.to_text()).unwrap();
-        assert!(
-            matches!(read(sent.root_element(), NodeId(4)), Some(SyncAction::Entries(none)) if none.is_empty()),
-            "it is for another node"
-        );
+        assert!(read(sent.root_element(), NodeId(4)).is_none(), "it is for another node");
         let Some(SyncAction::Answer(gap)) = read(sent.root_element(), NodeId(3)) else { panic!("no answer") };
         let sent = Document::parse(&gap.answer(&file)).unwrap();
         let Some(SyncAction::Entries(entries)) = read(sent.root_element(), NodeId(1)) else {

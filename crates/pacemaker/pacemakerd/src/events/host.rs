@@ -3,9 +3,10 @@
 use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 
+use corosync_client::info_flags::{ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, DEVICE_CAST_VOTE, LAST_MAN_STANDING};
 use corosync_conf::{Section, Syntax};
 use event_log::{Entry, Event};
-use health::{Level, Problem, Reason};
+use health::{Level, Problem, Reason, Votes};
 
 use crate::events::announcements::{Announcer, now_ms};
 
@@ -67,8 +68,7 @@ fn full_disk() -> Option<Reason> {
 
 /// The links that are down to nodes which another link still reaches.
 fn failed_links() -> Option<Vec<Reason>> {
-    let conf =
-        Section::parse_as(&std::fs::read_to_string(corosync_conf::PATH).ok()?, Syntax::Corosync).ok()?;
+    let conf = conf()?;
     if conf.nodes().all(|node| node.addresses().count() < 2) {
         return None;
     }
@@ -89,4 +89,22 @@ fn failed_links() -> Option<Vec<Reason>> {
         }
     }
     Some(failed)
+}
+
+fn conf() -> Option<Section> {
+    Section::parse_as(&std::fs::read_to_string(corosync_conf::PATH).ok()?, Syntax::Corosync).ok()
+}
+
+/// `None` if Corosync does not answer, or may keep quorum with fewer votes than it names.
+pub fn votes() -> Option<Votes> {
+    let mut corosync = corosync_client::VoteQuorum::open().ok()?;
+    let info = corosync.info(base::NodeId::NONE).ok()?;
+    if info.flags & (LAST_MAN_STANDING | AUTO_TIE_BREAKER | ALLOW_DOWNSCALE) != 0 {
+        return None;
+    }
+
+    let conf = conf()?;
+    let nodes = conf.nodes().filter_map(|node| Some((node.name().or(node.id())?.to_string(), node.votes())));
+    let cast = if info.flags & DEVICE_CAST_VOTE == 0 { 0 } else { info.device_votes };
+    Some(Votes { quorum: info.quorum, nodes: nodes.collect(), device: conf.quorum_device().map(|_| cast) })
 }

@@ -1,4 +1,4 @@
-//! The event log: its file, its exchange with the other nodes, and the notifications that follow from it.
+//! The event log: its file, its exchange with the other nodes, and incidents with their notifications.
 
 pub mod agent_errors;
 pub mod announcements;
@@ -6,4 +6,6 @@ pub mod event_store;
 pub mod event_sync;
 pub mod health_watch;
 pub mod host;
+mod incident_files;
+mod incident_thread;
 pub mod notifier;

@@ -1,19 +1,16 @@
-//! Checks the incidents that the nodes derive from their event logs against the faults that were injected.
+//! Checks incidents, messages and health against the faults that were injected, while clocks step and one node has no uplink.
 //!
-//! The faults come one at a time, so each must be exactly one incident on every node that it did not hit. Meanwhile the
-//! health that those nodes show, and the downtime that they report, are compared with what really runs.
+//! The faults come one at a time, so the nodes that it did not hit must make exactly one incident of each. Afterwards, all
+//! nodes must have the same table, and the pager no open alert.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::{NodeId, Task};
-use event_log::incident::{self, FenceCause, Incident, State, Trigger};
-use event_log::{Entry, Event};
-use health::{Health, Level, Reason, Reporter};
-use pacemaker_core::Decisions;
-use scheduler::Schedule;
+use event_log::incident::{FenceCause, Incident, Severity, State, Trigger};
+use health::{Health, Level, Reason};
 
 use super::configuration::{Layout, Resource, name, set_standby};
+use super::incident_tables::EventLogs;
 use super::{CALM, Cluster, ClusterReport, FORMING, Future};
 use crate::node_ids;
 use crate::random::Random;
@@ -59,26 +56,6 @@ const FAULTS: [Fault; 10] = [
     Fault::Shutdown,
 ];
 
-/// What the daemons do for the event log.
-#[derive(Default)]
-pub(super) struct EventLogs {
-    pub entries: BTreeMap<NodeId, Vec<Entry>>,
-    /// The run of the daemon that has scheduled last, and what it remembers.
-    dc: (u64, Decisions),
-    /// By the run of the daemon.
-    watches: BTreeMap<u64, Watch>,
-}
-
-#[derive(Default)]
-struct Watch {
-    reporter: Reporter,
-    /// The number of entries, and the version of the CIB, from which the health was determined.
-    seen: usize,
-    version: Option<cib::Version>,
-    health: Health,
-    is_reportable: bool,
-}
-
 /// Runs the cluster for a seed.
 ///
 /// # Errors
@@ -97,64 +74,6 @@ pub fn run_incidents(seed: u64) -> Result<ClusterReport, String> {
 }
 
 impl Cluster {
-    /// A decision reaches the DC's peers at once, and so sometimes before they have seen its cause.
-    pub(super) fn announce_decision(&mut self, dc: NodeId, schedule: &Schedule) {
-        let (Some(logs), Some(host)) = (&mut self.event_logs, self.hosts.get(&dc)) else { return };
-        if logs.dc.0 != host.life {
-            logs.dc = (host.life, Decisions::default());
-        }
-        let Some(decision) = logs.dc.1.next(schedule, &schedule.summary()) else { return };
-        self.announce(dc, &Event::Decided(decision));
-    }
-
-    fn event_time_ms(&self, id: NodeId) -> i64 {
-        self.wall_s(id) * 1_000 + i64::try_from(self.now_ms() % 1_000).unwrap_or(0)
-    }
-
-    fn announce(&mut self, dc: NodeId, event: &Event) {
-        let at_ms = self.event_time_ms(dc);
-        let (Some(logs), Some(host)) = (&mut self.event_logs, self.hosts.get(&dc)) else { return };
-        for peer in
-            host.pacemaker.iter().flat_map(|it| it.controller().peers()).filter(|peer| peer.is_running())
-        {
-            logs.entries.entry(peer.id).or_default().push(Entry::new(at_ms, event.clone()));
-        }
-    }
-
-    /// Determines the health on a node, and reports it if the node is the DC.
-    fn assess(&mut self, id: NodeId, is_forced: bool) -> Option<Health> {
-        let settings = scheduler::Settings { now_s: self.wall_s(id), ..Default::default() };
-        let now_ms = self.now_ms();
-        let host = self.hosts.get(&id)?;
-        let pacemaker = host.pacemaker.as_ref()?;
-        let logs = self.event_logs.as_mut()?;
-        let entries = logs.entries.get(&id)?;
-        let watch = logs.watches.entry(host.life).or_default();
-
-        let version = Some(cib::Version::of(pacemaker.copy().root_element()));
-        if is_forced || watch.version != version || watch.seen < entries.len() {
-            for entry in &entries[watch.seen..] {
-                watch.reporter.note(entry);
-            }
-            watch.seen = entries.len();
-            watch.version = version;
-            let schedule = scheduler::schedule(xml::Document::clone(pacemaker.copy()), &settings).ok()?;
-            watch.health = Health::of(&schedule, watch.reporter.facts());
-            let members = pacemaker.controller().peers().filter(|peer| peer.is_running());
-            let members: Vec<String> = members.map(|peer| peer.name.clone()).collect();
-            watch.is_reportable = health::is_reportable(&schedule.state, &members);
-        }
-
-        let health = watch.health.clone();
-        if watch.is_reportable
-            && pacemaker.controller().is_dc()
-            && let Some(report) = watch.reporter.next(&health, now_ms)
-        {
-            self.announce(id, &Event::Health(report));
-        }
-        Some(health)
-    }
-
     /// Runs the cluster, and checks that no witness calls the service healthy while it is not. Returns its true downtime.
     fn run_assessed(&mut self, time: Duration, witnesses: &[NodeId]) -> Result<Duration, String> {
         let mut downtime = Duration::ZERO;
@@ -167,7 +86,7 @@ impl Cluster {
             }
 
             for id in node_ids(self.nodes) {
-                let level = self.assess(id, false).and_then(|health| health.services.get(SERVICE).copied());
+                let level = self.assess(id).and_then(|health| health.services.get(SERVICE).copied());
                 if copies != 1
                     && downtime > DETECTION_MAX
                     && witnesses.contains(&id)
@@ -176,25 +95,64 @@ impl Cluster {
                     return Err(format!("{} shows ok while {copies} copies of the service run", name(id)));
                 }
             }
+            self.judge_messages(copies)?;
         }
         Ok(downtime)
     }
 
-    /// Checks that all nodes show a cluster that is well again as healthy, without an open incident.
+    /// An alert may only become less severe, and only while the service works.
+    fn judge_messages(&mut self, copies: usize) -> Result<(), String> {
+        let logs = self.event_logs.as_mut().ok_or("no event logs")?;
+        for due in std::mem::take(&mut logs.messages) {
+            for incident in due.incidents() {
+                let before = logs.alerts.insert(incident.id.clone(), due.severity);
+                let is_early =
+                    due.severity < Severity::Critical && copies != 1 && incident.services().contains(SERVICE);
+                if is_early || before.is_some_and(|before| before <= due.severity) {
+                    return Err(format!("with {copies} copies and after {before:?}, the pager got {due:?}"));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Sets the clock of a node up to two hours back or ahead.
+    fn step_clock(&mut self, id: NodeId) {
+        let hours = *self.random.pick(&[-2, -1, 0, 1, 2]).unwrap_or(&0);
+        if let Some(logs) = &mut self.event_logs {
+            logs.clocks_ms.insert(id, hours * 3_600_000);
+        }
+    }
+
+    /// Checks that all nodes show a cluster that is well again as healthy, and agree that everything has ended.
     fn check_recovery(&mut self) -> Result<(), String> {
-        let all: Vec<Health> = node_ids(self.nodes).filter_map(|id| self.assess(id, true)).collect();
+        let all: Vec<Health> = node_ids(self.nodes).filter_map(|id| self.assess(id)).collect();
         if all.iter().flat_map(|it| &it.problems).any(|it| matches!(it.reason, Reason::Flapping { .. })) {
             self.run(self.ring.now.after(STABLE))?;
         }
+        self.run_assessed(Duration::from_secs(8), &[])?;
 
+        let first = self.incidents(NodeId(1));
         for id in node_ids(self.nodes) {
-            if let Some(health) = self.assess(id, true).filter(|health| health.level != Level::Ok) {
+            if let Some(health) = self.assess(id).filter(|health| health.level != Level::Ok) {
                 return Err(format!("{} shows {}", name(id), health.summary()));
             }
+            if self.incidents(id) != first {
+                return Err(format!("{} has {:?} instead of {first:?}", name(id), self.incidents(id)));
+            }
         }
-        let open = node_ids(self.nodes)
-            .find_map(|id| Some((id, self.incidents(id).into_iter().find(Incident::is_open)?)));
-        open.map_or(Ok(()), |(id, incident)| Err(format!("{} still has {incident:?}", name(id))))
+
+        let alerts = &self.event_logs.as_ref().ok_or("no event logs")?.alerts;
+        for incident in first {
+            let last = alerts.get(&incident.id).copied();
+            if incident.is_open()
+                || last > Some(Severity::Info)
+                || (incident.state == State::Resolved && last.is_none())
+            {
+                return Err(format!("the pager has {last:?} for {incident:?}"));
+            }
+        }
+        Ok(())
     }
 
     fn play_incident(&mut self) -> Result<(), String> {
@@ -205,7 +163,9 @@ impl Cluster {
         let fault = *self.random.pick(&FAULTS).ok_or("no faults")?;
         let victim = self.hosts.values().find(|host| host.active.contains(SERVICE)).ok_or("no service")?.id;
         let witnesses: Vec<NodeId> = node_ids(self.nodes).filter(|id| *id != victim).collect();
-        let known: Vec<usize> = witnesses.iter().map(|id| self.incidents(*id).len()).collect();
+        let known = self.incidents(victim).len();
+        let without_uplink = if self.random.chance(500) { victim } else { witnesses[0] };
+        self.event_logs.as_mut().ok_or("no event logs")?.without_uplink = Some(without_uplink);
         self.tell(format!("FAULT {fault:?} of {}", name(victim)));
         if fault == Fault::AllUplinksLost {
             for id in &witnesses {
@@ -214,9 +174,18 @@ impl Cluster {
             self.run_assessed(Duration::from_secs(1), &witnesses)?;
         }
 
-        let fault_ms = self.event_time_ms(victim);
         let expected = self.cause_incident(fault, victim, witnesses[0]);
-        let mut downtime = self.run_assessed(FAULT_TIME, &witnesses)?;
+        let mut downtime = Duration::ZERO;
+        for id in node_ids(self.nodes) {
+            downtime += self.run_assessed(FAULT_TIME / self.nodes, &witnesses)?;
+            self.step_clock(id);
+        }
+
+        // The health was ok, so the cluster must have survived the loss of one node.
+        let is_running = self.hosts.values().any(|host| host.is_on && host.active.contains(SERVICE));
+        if !is_running && fault != Fault::AllUplinksLost {
+            return Err(format!("{fault:?} has cost a healthy cluster its service"));
+        }
 
         self.join_cables();
         self.power_on(victim);
@@ -228,27 +197,26 @@ impl Cluster {
         self.until_well(CALM)?;
         self.check_recovery()?;
 
-        for (witness, known) in witnesses.into_iter().zip(known) {
-            let new = self.incidents(witness).split_off(known);
-            let is_right = match (&new[..], &expected) {
-                ([], None) => true,
-                ([incident], Some(trigger)) => {
-                    let tolerance_ms = 1_000 + incident.began_ms.abs_diff(fault_ms);
-                    let outage = incident.outages.iter().find(|outage| outage.resource == SERVICE);
-                    let reported =
-                        Duration::from_millis(outage.map_or(0, |it| it.downtime_ms(incident.updated_ms)));
-                    incident.trigger == *trigger
-                        && has_right_outcome(incident, fault)
-                        && reported.abs_diff(downtime) <= Duration::from_millis(tolerance_ms)
-                }
-                _ => false,
-            };
-            if !is_right {
-                return Err(format!(
-                    "{fault:?}: expected {expected:?} for {downtime:?}, but {} has {new:?}",
-                    name(witness)
-                ));
+        let mut new = self.incidents(victim).split_off(known);
+        // A node that was cut off has its own view.
+        new.retain(|it| fault != Fault::Partition || it.observer != Some(name(victim)));
+        let is_right = match (&new[..], &expected) {
+            ([], None) => true,
+            ([incident], Some(trigger)) => {
+                let outages = incident.outages.iter().filter(|outage| outage.resource == SERVICE);
+                let reported = Duration::from_millis(outages.map(|it| it.time.length_ms()).sum());
+                let is_seen_at_once = matches!(fault, Fault::UplinkLost | Fault::AllUplinksLost);
+                let tolerance = if is_seen_at_once { Duration::from_secs(1) } else { DETECTION_MAX };
+                incident.trigger == *trigger
+                    && has_right_outcome(incident, fault)
+                    && reported.abs_diff(downtime) <= tolerance
             }
+            _ => false,
+        };
+        if !is_right {
+            return Err(format!(
+                "{fault:?}: expected {expected:?} for {downtime:?}, but the table has {new:?}"
+            ));
         }
         Ok(())
     }
@@ -316,11 +284,6 @@ impl Cluster {
                 return None;
             }
         })
-    }
-
-    fn incidents(&self, id: NodeId) -> Vec<Incident> {
-        let entries = self.event_logs.as_ref().and_then(|logs| logs.entries.get(&id)).cloned();
-        incident::find(&event_log::in_order(entries.unwrap_or_default()), true)
     }
 }
 

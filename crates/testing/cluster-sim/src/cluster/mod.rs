@@ -17,6 +17,7 @@ mod faults;
 mod fingerprint;
 mod hangs;
 mod host;
+mod incident_tables;
 mod incidents;
 mod load;
 mod mutants;
@@ -196,7 +197,7 @@ struct Cluster {
     /// The recordings of Pacemaker daemons that have exited, if recording is enabled.
     tapes: Option<Vec<Tape>>,
     /// The nodes' event logs, if incidents are checked.
-    event_logs: Option<incidents::EventLogs>,
+    event_logs: Option<incident_tables::EventLogs>,
     messages: Vec<Posted>,
     changes: u32,
     checks: Checks,

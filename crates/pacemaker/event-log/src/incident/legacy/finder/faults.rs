@@ -311,7 +311,6 @@ impl<'a> Finder<'a> {
         }
         for incident in &self.faults.unassessed {
             let record = &mut self.all[*incident];
-            record.awaits_report = true;
 
             // The report may still list the node, and the incident must not look resolved until then. After a crash, that
             // holds even if Pacemaker has restarted, because it has yet to join. No report follows an entry that came late.

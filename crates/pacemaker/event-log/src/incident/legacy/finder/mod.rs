@@ -16,11 +16,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::FenceAction;
 
-use super::{Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
 use crate::decision::{Decision, Occasion, Verb};
 use crate::history::{
     Action, Interval, OPEN, Outage, Replayed, SETTLE_MS, Status, StatusChange, Timed, primitive_id,
 };
+use crate::incident::{Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
 use crate::{DC_CLIENT, Event};
 
 /// How much earlier than its cause a decision may be logged.
@@ -83,7 +83,7 @@ struct Finder<'a> {
     faults: faults::Faults<'a>,
 }
 
-pub(crate) fn find(log: &Replayed<'_>) -> Vec<Incident> {
+pub(super) fn find(log: &Replayed<'_>) -> Vec<Incident> {
     let mut finder = Finder { entries: &log.entries, ..Finder::default() };
     let mut helpers = BTreeSet::new();
     for Timed { entry, .. } in &log.entries {
@@ -112,7 +112,7 @@ pub(crate) fn find(log: &Replayed<'_>) -> Vec<Incident> {
         }
         let Some(incident) = incident else { continue };
         finder.add(incident, index);
-        if timed.entry.event.needs_report() {
+        if needs_report(&timed.entry.event) {
             finder.faults.touch(incident);
         }
         if timed.at_ms < gap_end_ms {
@@ -220,26 +220,8 @@ impl<'a> Finder<'a> {
     }
 
     fn open(&mut self, timed: Timed<'a>, trigger: Trigger) -> usize {
-        self.all.push(Incident {
-            id: timed.entry.id.clone().unwrap_or_else(|| local_id::of(timed.entry.at_ms, &trigger)),
-            began_ms: timed.at_ms,
-            updated_ms: timed.at_ms,
-            state: State::Resolved,
-            trigger,
-            failures: Vec::new(),
-            fencing: Vec::new(),
-            decisions: Vec::new(),
-            outages: Vec::new(),
-            waits: Vec::new(),
-            absent_nodes: Vec::new(),
-            cause: None,
-            change: None,
-            problems: Vec::new(),
-            duplicates: Vec::new(),
-            unobserved: Vec::new(),
-            awaits_report: false,
-            entries: Vec::new(),
-        });
+        let id = timed.entry.id.clone().unwrap_or_else(|| local_id::of(timed.entry.at_ms, &trigger));
+        self.all.push(Incident { state: State::Resolved, ..Incident::new(id, timed.at_ms, trigger) });
         self.undecided = Some(self.all.len() - 1);
         self.all.len() - 1
     }
@@ -741,4 +723,14 @@ fn configuration_change(
         }
     }
     trigger
+}
+
+/// Whether the DC followed this event with a report of the health.
+fn needs_report(event: &Event) -> bool {
+    match event {
+        Event::Notified(_) | Event::AgentOutput { .. } => false,
+        Event::Operation { operation, .. } if operation == "probe" => false,
+        Event::Decided(decision) => !matches!(decision.occasion, Occasion::Routine | Occasion::Failure),
+        _ => event.is_failure(),
+    }
 }

@@ -1,7 +1,11 @@
 use super::*;
-use crate::history::tests::log;
-use crate::history::{History, Interval, Phase};
-use crate::notification::{Channel, Options, Outbox, Target};
+use crate::history::tests::{derived, log};
+use crate::history::{Interval, Phase};
+use crate::incident::*;
+
+fn find(entries: &[Entry], is_running: bool) -> Vec<Incident> {
+    convert(entries, is_running).into_iter().map(|row| row.incident).collect()
+}
 
 fn headlines(text: &str) -> Vec<String> {
     find(&log(text), true).iter().map(|it| format!("{} {}", it.state, it.headline(100_000))).collect()
@@ -96,100 +100,20 @@ fn the_wait_for_a_repair_is_part_of_no_phase() {
     let entries = log(
         "0 quorum yes; 1000 start! a n1 10; 1100 stop a n1 20; 50000 start! a n1 10; 50100 stop a n1 20; 70000 start a n1 30",
     );
-    let phases = &History::new(&entries, None).failovers[0].phases;
+    let phases = &derived(&entries, None).failovers[0].phases;
     assert_eq!([phases[&Phase::Stop], phases[&Phase::Start]].map(Interval::length_ms), [20, 30]);
 }
 
 #[test]
 fn the_log_of_a_former_release_has_incidents() {
     let entries = crate::in_order(
-        include_str!("../../tests/stored/story.jsonl").lines().filter_map(Entry::read).collect(),
+        include_str!("../../../tests/stored/story.jsonl").lines().filter_map(Entry::read).collect(),
     );
     let is_loss = |it: &Incident| matches!(&it.trigger, Trigger::NodeLost { nodes, .. } if nodes == &["n2"]);
     assert!(find(&entries, true).iter().any(is_loss));
 }
 
 const OPENED: &str = "0 quorum yes; 10000#i monitor! a n1 0";
-
-fn target(since_s: i64) -> Target {
-    let channel = Channel::Script { path: "/s".into() };
-    Target { id: "t".into(), channel, options: Options::default(), since_s, is_enabled: true }
-}
-
-fn due(text: &str, since_s: i64, now_ms: i64) -> Option<i64> {
-    let entries = log(text);
-    Outbox::new(&target(since_s), &entries, now_ms).next(&find(&entries, true)).map(|due| due.at_ms)
-}
-
-fn attempt(at_ms: i64, is_open: bool, failure: &str) -> String {
-    format!(
-        "; {at_ms} json {{'event':'notified','incident':'i','target':'t','open':{is_open},'failure':{failure}}}"
-    )
-}
-
-#[test]
-fn each_state_of_an_incident_is_sent_once() {
-    assert_eq!(due(OPENED, 0, 10_000), Some(13_000));
-    let sent = OPENED.to_string() + &attempt(13_000, true, "null");
-    assert_eq!(due(&sent, 0, 20_000), None);
-    let ended = sent + "; 30000 start a n1 0";
-    assert_eq!(due(&ended, 0, 30_000), Some(33_000));
-    assert_eq!(due(&(ended + &attempt(33_000, false, "null")), 0, 40_000), None);
-}
-
-#[test]
-fn an_open_incident_is_retried_without_end_and_old_ones_are_not_sent() {
-    let (mut text, mut times) = (OPENED.to_string(), Vec::new());
-    while let Some(at_ms) = due(&text, 0, 100_000_000).filter(|_| times.len() < 100) {
-        times.push(at_ms / 1_000);
-        text += &attempt(at_ms, true, "'refused'");
-    }
-    assert_eq!((&times[..6], times.len()), (&[13, 18, 48, 168, 468, 768][..], 100));
-    let throttled = OPENED.to_string() + &attempt(13_000, true, "'429','retry_after_s':60");
-    assert_eq!(due(&throttled, 0, 14_000), Some(73_000));
-
-    let ended = format!("{OPENED}; 11000 start a n1 0");
-    assert_eq!(due(&ended, 11, 20_000), None, "it is older than the target");
-    assert_eq!(due(&ended, 0, 4_000_000), None);
-    assert_eq!(due(&format!("{ended}; 20000 started n1"), 0, 30_000), None);
-}
-
-/// Delivers what is due each second for ten minutes. Returns the time in s and the record of each message.
-fn messages(text: &str) -> Vec<(i64, crate::notification::Attempt)> {
-    let target = target(0);
-    let mut coming = log(text).into_iter().peekable();
-    let mut entries = Vec::new();
-    let mut sent = Vec::new();
-
-    for now_ms in (0..600_000).step_by(1_000) {
-        entries.extend(std::iter::from_fn(|| coming.next_if(|entry| entry.at_ms <= now_ms)));
-        let incidents = find(&entries, true);
-        if let Some(due) =
-            Outbox::new(&target, &entries, now_ms).next(&incidents).filter(|it| it.at_ms <= now_ms)
-        {
-            sent.push((now_ms / 1_000, due.attempt(&target)));
-            entries.push(Entry::new(now_ms, crate::Event::Notified(due.attempt(&target))));
-        }
-    }
-    sent
-}
-
-#[test]
-fn simultaneous_incidents_are_one_thread_that_ends_with_the_last() {
-    let sent =
-        messages(&format!("{OPENED}; 11000#j monitor! b n1 0; 20000 start a n1 0; 50000 start b n1 0"));
-    let brief: Vec<_> =
-        sent.iter().map(|(at_s, it)| (*at_s, &*it.incident, &*it.merged[0], it.is_open)).collect();
-    assert_eq!(brief, [(13, "i", "j", true), (53, "i", "j", false)]);
-}
-
-#[test]
-fn the_rate_limit_merges_messages_and_drops_no_incident() {
-    let flap = |n: i64| format!("; {0} monitor! a n1 0; {0} start a n1 0", n * 5_000);
-    let sent = messages(&format!("0 quorum yes{}", (1..=40).map(flap).collect::<String>()));
-    assert!(sent.len() <= 10 + 4, "a burst, and then one per minute: {sent:?}");
-    assert_eq!(sent.iter().map(|(_, it)| 1 + it.merged.len()).sum::<usize>(), 40);
-}
 
 const HEALTHY: &str = "json {'event':'health'}";
 const OFFLINE: &str = "{'level':'degraded','kind':'node-offline','node':'n2'}";
@@ -240,16 +164,8 @@ fn downtime_counts_from_the_first_failed_check() {
     let text = format!("0 {HEALTHY}; 0 start a n1 0; 9000 {failing}; 36000 {HEALTHY}");
     assert_eq!(only(&text).downtime_ms(99_000), 34_000);
 
-    let history = History::new(&log(&text), None);
+    let history = derived(&log(&text), None);
     assert_eq!(history.summary(Interval { from_ms: 0, to_ms: 36_000 }).resources[0].down_ms, 34_000);
-}
-
-#[test]
-fn a_warning_that_becomes_critical_is_sent_again() {
-    let degraded = report("{'level':'degraded','kind':'no-failover','resource':'a'}");
-    let sent = messages(&format!("0 {HEALTHY}; 1000 {degraded}; 20000 {}; 40000 {HEALTHY}", report(DOWN)));
-    let severities: Vec<_> = sent.iter().filter_map(|(_, it)| it.severity).collect();
-    assert_eq!(severities, [Severity::Warning, Severity::Critical, Severity::Info]);
 }
 
 /// The texts are those that earlier releases hashed.
@@ -266,14 +182,6 @@ fn incidents_without_a_logged_id_keep_theirs() {
     ] {
         assert_eq!(only(&format!("7 {event}")).id, crate::short_id(&format!("7 {hashed}")));
     }
-}
-
-#[test]
-fn a_service_that_works_again_without_redundancy_is_sent_as_a_warning() {
-    let degraded = report("{'level':'degraded','kind':'no-failover','resource':'a'}");
-    let sent = messages(&format!("0 {HEALTHY}; 1000 {}; 20000 {degraded}", report(DOWN)));
-    let brief: Vec<_> = sent.iter().map(|(at_s, it)| (*at_s, it.severity)).collect();
-    assert_eq!(brief, [(4, Some(Severity::Critical)), (80, Some(Severity::Warning))]);
 }
 
 #[test]
@@ -306,4 +214,12 @@ fn a_crash_is_not_resolved_before_the_dc_has_reported() {
     );
     assert!(only(&restarted).is_open());
     assert!(!only(&format!("{restarted}; 1500 {HEALTHY}")).is_open());
+}
+
+#[test]
+fn an_open_incident_keeps_its_id_and_what_was_sent() {
+    let sent = "13000 json {'event':'notified','incident':'i','target':'t','open':true,'failure':null}";
+    let [row] = &convert(&log(&format!("{OPENED}; {sent}")), true)[..] else { panic!() };
+    assert_eq!((&*row.incident.id, row.deliveries["t"].sent), ("i", Some(Severity::Critical)));
+    assert!(row.has(&Subject::Resource("a".into())));
 }

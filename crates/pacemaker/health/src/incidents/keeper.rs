@@ -1,0 +1,356 @@
+//! Opens, updates and ends the rows of the table. One node of each partition does so.
+//!
+//! A row has claims, and ends when the health has had no problem for any of them for a moment. A failure that was recovered
+//! between two assessments of the health makes a claim too. Once a row has been sent as a warning, it takes no critical claim,
+//! so an outage is always a new alert.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::FenceAction;
+use event_log::decision::{Decision, Occasion, Verb};
+use event_log::history::{Interval, OPEN};
+use event_log::incident::table::{Claim, Row, Subject};
+use event_log::incident::{Severity, State, Trigger};
+use event_log::{Entry, Event};
+
+use super::details::{self, Details};
+use super::grace::{self, Finding, Timer};
+use super::outages::Outages;
+use crate::{Health, Level, Problem, Reason};
+
+/// Faults that appear within this time are one incident. It ends before the first message is due.
+const TOGETHER_MS: i64 = 1_500;
+/// For how long a claim outlasts its problem. A repeat within that time is the same incident.
+const QUIET_MS: i64 = 2_000;
+/// Beyond this many outages in a row, further ones are added to the last of their resource.
+const OUTAGES_MAX: usize = 200;
+
+/// The input of one step.
+pub(super) struct Step<'a> {
+    pub health: &'a Health,
+    /// Those since the previous step.
+    pub events: Vec<Entry>,
+    pub timers: &'a mut Vec<Timer>,
+    /// Makes a new row, unless the DC runs an earlier release and opens the incidents itself.
+    pub new_row: Option<&'a mut dyn FnMut() -> Row>,
+    /// Hosts take different times to boot, so only failures open incidents for now.
+    pub is_booting: bool,
+    pub now_ms: i64,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Keeper {
+    outages: Outages,
+    details: Details,
+    /// Since when the claims of each row have had no problem.
+    quiet_since_ms: BTreeMap<(String, Claim), i64>,
+    /// The row that has just been opened, and when.
+    newest: Option<(String, i64)>,
+}
+
+impl Keeper {
+    pub fn shift(&mut self, by_ms: i64) {
+        self.outages.shift(by_ms);
+        self.details.shift(by_ms);
+        for time in self.quiet_since_ms.values_mut().chain(self.newest.as_mut().map(|(_, at_ms)| at_ms)) {
+            *time = time.saturating_add(by_ms);
+        }
+    }
+
+    /// `rows` are the open ones, oldest first.
+    pub fn step(&mut self, rows: &mut Vec<Row>, mut step: Step<'_>) {
+        let Step { health, now_ms, .. } = step;
+        self.newest.take_if(|(_, opened_ms)| now_ms.saturating_sub(*opened_ms) > TOGETHER_MS);
+
+        // Without quorum, the services may be running in another partition.
+        let has_quorum = health.problems.iter().all(|it| it.reason != Reason::NoQuorum);
+        if has_quorum {
+            for outage in rows.iter().flat_map(|row| &row.incident.outages).filter(|it| it.is_ongoing()) {
+                self.outages.resume(outage);
+            }
+            self.outages.update(health, &step.events, now_ms);
+        } else {
+            self.outages = Outages::default();
+        }
+
+        let findings = grace::findings(health, &self.outages, step.timers, now_ms);
+        let events = std::mem::take(&mut step.events);
+        self.claim_failures(rows, &events, &mut step);
+        self.claim_findings(rows, &findings, &mut step);
+        for entry in &events {
+            if let Event::Decided(decision) = &entry.event {
+                self.claim_recovery(rows, decision, &mut step);
+            }
+        }
+
+        self.details.add(events, now_ms);
+        for row in rows.iter_mut().rev() {
+            self.record_outages(row, has_quorum, now_ms);
+            let is_new = self.is_newest(row);
+            self.details.explain(row, health, is_new);
+            self.review(row, &findings, health, now_ms);
+        }
+        self.details.forget_completed(health);
+        self.quiet_since_ms.retain(|(id, claim), _| {
+            rows.iter().any(|row| row.incident.id == *id && row.claims.contains(claim))
+        });
+    }
+
+    fn is_newest(&self, row: &Row) -> bool {
+        self.newest.as_ref().is_some_and(|(id, _)| *id == row.incident.id)
+    }
+
+    fn claim_failures(&mut self, rows: &mut Vec<Row>, events: &[Entry], step: &mut Step<'_>) {
+        for entry in events {
+            for mut claim in self.claims_of(&entry.event, step.health) {
+                if grace::is_excused(step.health, &claim.subject) {
+                    continue;
+                }
+                if rows.iter().any(|row| is_flapping(row, &claim.subject)) {
+                    claim.severity = Severity::Warning;
+                }
+                if !self.join(rows, &claim, step.health) {
+                    self.open(rows, claim, None, entry.at_ms, step);
+                }
+            }
+        }
+    }
+
+    /// The claims for a failure, which the health may no longer show.
+    fn claims_of(&self, event: &Event, health: &Health) -> Vec<Claim> {
+        let of_node = |node: &String| Claim::new(Subject::Node(node.clone()), Severity::Warning);
+        match event {
+            Event::Fenced { action, .. } if FenceAction::parse(action) == Some(FenceAction::On) => Vec::new(),
+            Event::Lost { node, .. } | Event::Fenced { node, failure: None, .. } => {
+                let hit = self.outages.all().filter(|it| it.from_node == *node);
+                std::iter::once(of_node(node)).chain(hit.map(|it| outage_claim(&it.resource))).collect()
+            }
+            Event::Crashed { node } | Event::Stalled { node } | Event::Fenced { node, .. } => {
+                vec![of_node(node)]
+            }
+            // Probes routinely fail on nodes that are not meant to run the resource.
+            Event::Operation { resource, operation, failure: Some(_), .. } if operation != "probe" => {
+                match details::subject_of(health, resource) {
+                    Subject::Resource(id)
+                        if self.outages.of(&id).next().is_some()
+                            || health.services.get(&id) > Some(&Level::Degraded) =>
+                    {
+                        vec![outage_claim(&id)]
+                    }
+                    subject => vec![Claim::new(subject, Severity::Warning)],
+                }
+            }
+            Event::Decided(decision) if matches!(decision.occasion, Occasion::Attribute { .. }) => {
+                self.interrupted(decision, health)
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// The claims for the services that a decision interrupts.
+    fn interrupted(&self, decision: &Decision, health: &Health) -> Vec<Claim> {
+        let actions = decision
+            .actions
+            .iter()
+            .filter(|it| !matches!(it.verb, Verb::Start | Verb::Promote | Verb::Fence));
+        let is_hit = |id: &&str| {
+            let is_about_to_move =
+                health.primitives.get(*id).is_some_and(|it| it.is_service && it.is_changing);
+            is_about_to_move || self.outages.of(id).next().is_some()
+        };
+        actions.map(|it| it.subject.as_str()).filter(is_hit).map(outage_claim).collect()
+    }
+
+    fn claim_findings(&mut self, rows: &mut Vec<Row>, findings: &[Finding<'_>], step: &mut Step<'_>) {
+        for finding in findings.iter().filter(|it| it.is_due) {
+            if !self.join(rows, &finding.claim, step.health) && !step.is_booting {
+                self.open(rows, finding.claim.clone(), Some(finding.problem), finding.since_ms, step);
+            }
+        }
+        for finding in findings.iter().filter(|it| it.is_fault && !it.is_due) {
+            self.join(rows, &finding.claim, step.health);
+        }
+    }
+
+    /// Adds what a recovery has found running twice, and what else it restarts, to the incident.
+    fn claim_recovery(&mut self, rows: &mut Vec<Row>, decision: &Decision, step: &mut Step<'_>) {
+        for problem in &decision.problems {
+            let Reason::RunsTwice { nodes } = &problem.reason else { continue };
+            let claim = Claim::of(problem);
+            let is_meant = |row: &Row| {
+                row.claims.contains(&claim) || nodes.iter().any(|it| row.has(&Subject::Node(it.clone())))
+            };
+            if !rows.iter().any(is_meant) {
+                self.open(rows, claim.clone(), Some(problem), step.now_ms, step);
+            }
+            for row in
+                rows.iter_mut().filter(|row| is_meant(row) && !row.incident.duplicates.contains(problem))
+            {
+                row.incident.duplicates.push(problem.clone());
+            }
+        }
+
+        if decision.occasion == Occasion::Failure {
+            let mut claims = self.interrupted(decision, step.health);
+            claims.retain(|claim| !rows.iter().any(|row| row.claims.contains(claim)));
+            if let Some(row) =
+                rows.iter_mut().rfind(|row| self.may_worsen(row) && details::acts_on(row, decision))
+            {
+                row.claims.extend(claims);
+            }
+        }
+    }
+
+    fn may_worsen(&self, row: &Row) -> bool {
+        let is_known_as_warning = row.deliveries.values().any(|it| it.sent == Some(Severity::Warning));
+        let is_critical = row.claims.iter().any(|it| it.severity == Severity::Critical);
+        self.is_newest(row) || (is_critical && !is_known_as_warning)
+    }
+
+    /// Gives a claim to the open row that it belongs to. Returns whether there is one.
+    fn join(&mut self, rows: &mut [Row], claim: &Claim, health: &Health) -> bool {
+        if let Some(row) = rows.iter().find(|row| row.claims.contains(claim)) {
+            self.quiet_since_ms.remove(&(row.incident.id.clone(), claim.clone()));
+            return true;
+        }
+
+        let fits = |row: &Row| claim.severity == Severity::Warning || self.may_worsen(row);
+        let related = rows.iter().rposition(|row| fits(row) && self.is_related(row, &claim.subject, health));
+        let Some(index) = related.or_else(|| rows.iter().position(|row| self.is_newest(row))) else {
+            return false;
+        };
+        rows[index].claims.push(claim.clone());
+        true
+    }
+
+    /// Whether the row has another part of the same service, or the cause of the subject's trouble.
+    fn is_related(&self, row: &Row, subject: &Subject, health: &Health) -> bool {
+        let lacks_quorum = row.claims.contains(&Claim::new(Subject::Quorum, Severity::Critical));
+        match subject {
+            Subject::Resource(id) => {
+                let owner = |id: &str| health.primitives.get(id).map(|it| &it.owner);
+                let is_sibling =
+                    |it: &Claim| matches!(&it.subject, Subject::Resource(other) if owner(other) == owner(id));
+                lacks_quorum
+                    || self.outages.of(id).any(|it| row.has(&Subject::Node(it.from_node.clone())))
+                    || row.claims.iter().any(is_sibling)
+            }
+            Subject::Node(node) => {
+                let awaits_fencing =
+                    row.incident.fencing.iter().any(|it| it.node == *node && it.fenced_by.is_none());
+                awaits_fencing || row.has(&Subject::Resource(node.clone()))
+            }
+            Subject::Fencing => row.incident.fencing.iter().any(|it| it.fenced_by.is_none()),
+            other => row.has(other),
+        }
+    }
+
+    fn open(
+        &mut self,
+        rows: &mut Vec<Row>,
+        claim: Claim,
+        cause: Option<&Problem>,
+        began_ms: i64,
+        step: &mut Step<'_>,
+    ) {
+        let Some(new_row) = &mut step.new_row else { return };
+        let mut row = new_row();
+        row.claims.push(claim);
+        row.incident.cause = cause.cloned();
+        row.incident.began_ms = began_ms;
+        self.newest = Some((row.incident.id.clone(), step.now_ms));
+        rows.push(row);
+    }
+
+    fn record_outages(&self, row: &mut Row, has_quorum: bool, now_ms: i64) {
+        let unknown = row.incident.unobserved.last_mut().filter(|it| it.to_ms == OPEN);
+        match (unknown, has_quorum) {
+            (Some(period), true) => period.to_ms = now_ms,
+            (None, false) if row.claims.iter().any(|it| it.severity == Severity::Critical) => {
+                row.incident.unobserved.push(Interval { from_ms: now_ms, to_ms: OPEN });
+            }
+            _ => {}
+        }
+
+        for outage in self.outages.all() {
+            let claim = outage_claim(&outage.resource);
+            let is_own =
+                row.claims.contains(&claim) || (!outage.is_ongoing() && is_flapping(row, &claim.subject));
+            let all = &mut row.incident.outages;
+            let is_full = all.len() >= OUTAGES_MAX;
+            match all.iter_mut().rfind(|it| it.resource == outage.resource) {
+                Some(last) if last.is_ongoing() => {
+                    last.time.to_ms = outage.time.to_ms.max(last.time.from_ms);
+                    last.to_node.clone_from(&outage.to_node);
+                    last.is_unobserved = outage.is_unobserved;
+                }
+                Some(last) if is_own && is_full => {
+                    let from_ms = outage.time.from_ms.saturating_sub_unsigned(last.time.length_ms());
+                    *last = outage.clone();
+                    last.time.from_ms = from_ms;
+                }
+                _ if is_own && !is_full => all.push(outage.clone()),
+                _ => {}
+            }
+        }
+
+        // Another partition has recorded an outage that this one never had.
+        for outage in row.incident.outages.iter_mut().filter(|it| has_quorum && it.is_ongoing()) {
+            if self.outages.of(&outage.resource).next().is_none() {
+                outage.time.to_ms = outage.time.from_ms;
+                outage.is_unobserved = true;
+            }
+        }
+    }
+
+    /// Updates a row's problems, drops the claims that have been quiet, and ends the row with the last of them.
+    fn review(&mut self, row: &mut Row, findings: &[Finding<'_>], health: &Health, now_ms: i64) {
+        let claims: BTreeSet<Claim> = row.claims.drain(..).collect();
+        let own: Vec<_> = findings.iter().filter(|it| it.counts && claims.contains(&it.claim)).collect();
+        let supported: BTreeSet<&Claim> = own.iter().map(|it| &it.claim).collect();
+        row.incident.problems = own.iter().map(|it| it.problem.clone()).collect();
+        details::summarise(&mut row.incident, health);
+
+        let mut ended_ms = None;
+        for claim in claims {
+            let key = (row.incident.id.clone(), claim.clone());
+            let is_unsettled = matches!(&claim.subject, Subject::Resource(id) if health.is_unsettled(id));
+            if supported.contains(&claim) || is_unsettled {
+                self.quiet_since_ms.remove(&key);
+                row.claims.push(claim);
+                continue;
+            }
+
+            let since_ms = *self.quiet_since_ms.entry(key).or_insert(now_ms);
+            if now_ms.saturating_sub(since_ms) < QUIET_MS {
+                row.claims.push(claim);
+            } else {
+                ended_ms = ended_ms.max(Some(since_ms));
+            }
+        }
+
+        if row.claims.is_empty() {
+            row.incident.end(State::Resolved, ended_ms.unwrap_or(now_ms));
+            let is_absent = |node: &&String| {
+                health
+                    .problems
+                    .iter()
+                    .chain(&health.accepted)
+                    .any(|it| it.is_missing_node() && it.node.as_ref() == Some(node))
+            };
+            if let Trigger::NodeLost { nodes, .. } = &row.incident.trigger {
+                row.incident.absent_nodes = nodes.iter().filter(is_absent).cloned().collect();
+            }
+        }
+    }
+}
+
+fn outage_claim(resource: &str) -> Claim {
+    Claim::new(Subject::Resource(resource.into()), Severity::Critical)
+}
+
+/// The short outages of a service that keeps failing are one incident.
+fn is_flapping(row: &Row, subject: &Subject) -> bool {
+    let mut flapping = row.incident.problems.iter().filter(|it| matches!(it.reason, Reason::Flapping { .. }));
+    flapping.any(|it| Claim::of(it).subject == *subject)
+}

@@ -1,0 +1,643 @@
+//! One node's part in keeping the table of incidents.
+//!
+//! The keeper, normally the DC, changes the rows as the health changes, and sends them to the others. Whenever the membership
+//! changes, the nodes compare their tables and merge them. Any node may deliver a message.
+//!
+//! Stored times are Unix times, for display. When the clock steps, all times that are still in use move with it.
+
+mod details;
+mod grace;
+mod keeper;
+mod outages;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeSet, VecDeque};
+
+use event_log::health::Report;
+use event_log::history::Interval;
+use event_log::incident::table::{Row, Subject, Table};
+use event_log::incident::{Incident, State, Trigger};
+use event_log::notification::{Attempt, Due, Outbox, Target, Turn};
+use event_log::{Entry, Event};
+use grace::Timer;
+use keeper::{Keeper, Step};
+use serde::{Deserialize, Serialize};
+
+use crate::{Facts, Health, Origin};
+
+/// Where the daemon publishes its [`Facts`], the current part of its table, and the whole table.
+pub const DIRECTORY: &str = "/run/relevo-incidents";
+pub const FACTS_FILE: &str = "story.facts.json";
+pub const CURRENT_FILE: &str = "story.current.json";
+/// It is also kept beside the event log.
+pub const TABLE_FILE: &str = "story.incidents.json";
+
+/// How long the tables take to be merged after a node has joined.
+const MERGING_MS: u64 = 1_000;
+/// A DC that has not offered its table for this long keeps none.
+const SILENT_DC_MS: u64 = 5_000;
+/// The tables are compared this often, in case a message was dropped.
+const COMPARISON_MS: u64 = 300_000;
+/// How long the other hosts may take to boot.
+const BOOT_MS: u64 = 60_000;
+/// Smaller differences between two clocks are not corrected: they may be delays.
+const STEP_MIN_MS: u64 = 1_000;
+/// The events that wait for the next health, and for how long a node keeps them in case it becomes the keeper.
+const EVENTS_MAX: usize = 10_000;
+const EVENT_AGE_MAX_MS: i64 = 20_000;
+const ROWS_PER_MESSAGE: usize = 10;
+const REPORTED_MAX: usize = 100;
+
+#[derive(Debug, Clone, Copy)]
+pub struct Now {
+    pub monotonic_ms: u64,
+    pub wall_ms: i64,
+}
+
+/// The nodes on which Pacemaker runs, and their DC.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Partition {
+    pub members: BTreeSet<String>,
+    pub dc: Option<String>,
+    pub has_upstream_dc: bool,
+}
+
+/// The contents of [`TABLE_FILE`].
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Stored {
+    #[serde(flatten)]
+    pub table: Table,
+    pub timers: Vec<Timer>,
+    pub saved_ms: i64,
+}
+
+/// A message to all other nodes.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Update {
+    /// The sender's clock.
+    now_ms: i64,
+    is_keeper: bool,
+    /// The digests of all the sender's rows. They ask for the rows that differ.
+    digests: Option<BTreeSet<String>>,
+    rows: Vec<Row>,
+    /// Only from the keeper.
+    shared: Option<(Facts, Vec<Timer>)>,
+}
+
+#[derive(Debug)]
+pub enum Output {
+    Send(Box<Update>),
+    /// Answer with [`Incidents::handle_attempt`].
+    Deliver(Box<Due>),
+    /// Add it to the event logs of all nodes.
+    Announce(Box<Entry>),
+}
+
+/// Who keeps a table, and which of them changes it.
+#[derive(Debug, Default)]
+struct Roles {
+    partition: Partition,
+    /// The members that have sent an [`Update`], and this node.
+    peers: BTreeSet<String>,
+    joined_ms: u64,
+}
+
+impl Roles {
+    fn keeper(&self, now_ms: u64) -> Option<&String> {
+        let dc = self.partition.dc.as_ref()?;
+        self.peers.get(dc).or(self.peers.first().filter(|_| now_ms >= self.joined_ms + SILENT_DC_MS))
+    }
+
+    fn has_earlier_dc(&self) -> bool {
+        !self.partition.has_upstream_dc
+            && self.partition.dc.as_ref().is_some_and(|dc| !self.peers.contains(dc))
+    }
+
+    fn turn(&self, node: &str, now_ms: u64) -> Option<Turn> {
+        let keeper = self.keeper(now_ms)?;
+        let mut order = std::iter::once(keeper).chain(self.peers.iter().filter(|it| *it != keeper));
+        Some(Turn { position: order.position(|it| it == node)?, nodes: self.peers.len() })
+    }
+}
+
+#[derive(Debug)]
+struct Recipient {
+    target: Target,
+    outbox: Outbox,
+    is_busy: bool,
+}
+
+#[derive(Debug)]
+pub struct Incidents {
+    node: String,
+    /// Random text from which the ids are derived.
+    seed: String,
+    now: Now,
+    roles: Roles,
+    table: Table,
+    facts: Facts,
+    timers: Vec<Timer>,
+    /// What this node has last sent as the keeper.
+    shared: Option<(Facts, Vec<Timer>)>,
+    report: Option<Report>,
+    keeper: Keeper,
+    /// The last assessment, until an event outdates it.
+    health: Option<Health>,
+    events: VecDeque<Entry>,
+    recipients: Vec<Recipient>,
+    /// The time for which this node was stopped, unless another one has kept the table meanwhile.
+    gap: Option<Interval>,
+    booted_ms: u64,
+    comparison_ms: u64,
+    has_changed: bool,
+    outputs: VecDeque<Output>,
+}
+
+impl Incidents {
+    #[must_use]
+    pub fn new(now: Now, node: String, seed: String, stored: Stored) -> Incidents {
+        let mut incidents = Incidents {
+            roles: Roles { peers: [node.clone()].into(), ..Roles::default() },
+            node,
+            seed,
+            now,
+            table: stored.table,
+            facts: Facts::default(),
+            timers: stored.timers,
+            shared: None,
+            report: None,
+            keeper: Keeper::default(),
+            health: None,
+            events: VecDeque::new(),
+            recipients: Vec::new(),
+            gap: None,
+            booted_ms: now.monotonic_ms + BOOT_MS,
+            comparison_ms: now.monotonic_ms + COMPARISON_MS,
+            has_changed: true,
+            outputs: VecDeque::new(),
+        };
+
+        if stored.saved_ms > now.wall_ms {
+            incidents.shift(now.wall_ms.saturating_sub(stored.saved_ms));
+        } else if stored.saved_ms > 0 {
+            incidents.gap = Some(Interval { from_ms: stored.saved_ms, to_ms: now.wall_ms });
+        }
+        incidents
+    }
+
+    #[must_use]
+    pub fn table(&self) -> &Table {
+        &self.table
+    }
+
+    #[must_use]
+    pub fn facts(&self) -> &Facts {
+        &self.facts
+    }
+
+    pub fn facts_mut(&mut self) -> &mut Facts {
+        &mut self.facts
+    }
+
+    /// Whether this node needs the health.
+    #[must_use]
+    pub fn is_keeper(&self) -> bool {
+        self.roles.keeper(self.now.monotonic_ms) == Some(&self.node)
+    }
+
+    /// Whether the DC derives incidents from the event log and sends them, so that this node must convert them.
+    #[must_use]
+    pub fn follows_earlier_dc(&self) -> bool {
+        self.is_keeper() && self.roles.has_earlier_dc()
+    }
+
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
+    }
+
+    /// What to store, if it has changed.
+    pub fn poll_stored(&mut self) -> Option<Stored> {
+        let has_changed = std::mem::take(&mut self.has_changed);
+        has_changed.then(|| Stored {
+            table: self.table.clone(),
+            timers: self.long_timers(),
+            saved_ms: self.now.wall_ms,
+        })
+    }
+
+    pub fn handle_partition(&mut self, now: Now, partition: Partition) {
+        self.set_time(now);
+        if partition == self.roles.partition {
+            return;
+        }
+
+        if !partition.members.is_subset(&self.roles.partition.members) {
+            self.roles.joined_ms = now.monotonic_ms;
+        }
+        // It may return with another release.
+        for gone in self.roles.partition.members.difference(&partition.members).filter(|it| **it != self.node)
+        {
+            self.roles.peers.remove(gone);
+        }
+        self.roles.partition = partition;
+        self.health = None;
+        self.compare();
+    }
+
+    pub fn handle_targets(&mut self, targets: Vec<Target>) {
+        let mut before = std::mem::take(&mut self.recipients);
+        for target in targets.into_iter().filter(|it| it.is_enabled) {
+            self.recipients.push(match before.iter().position(|it| it.target.id == target.id) {
+                Some(index) => Recipient { target, ..before.swap_remove(index) },
+                None => Recipient { target, outbox: Outbox::default(), is_busy: false },
+            });
+        }
+        for removed in before {
+            self.has_changed |= self.table.attempts.remove(&removed.target.id).is_some();
+        }
+    }
+
+    /// Takes each entry of the event log as it happens.
+    pub fn handle_event(&mut self, now: Now, entry: Entry) {
+        self.set_time(now);
+        let entry = Entry { at_ms: now.wall_ms, ..entry };
+        match &entry.event {
+            // A DC learns of its own crash from a peer, and may have been elected again before that peer could record it.
+            event if entry.is_late && *event != (Event::Crashed { node: self.node.clone() }) => {}
+            Event::Health(_) => {}
+            Event::Stopped { .. } => self.has_changed = true,
+            Event::Notified(attempt) => {
+                if let Some(it) = self.recipients.iter_mut().find(|it| it.target.id == attempt.target) {
+                    it.outbox.record(&it.target, attempt, now.monotonic_ms);
+                }
+                self.table.attempts.insert(attempt.target.clone(), (now.wall_ms, attempt.clone()));
+                self.has_changed = true;
+            }
+            event => {
+                if matches!(event, Event::Stalled { .. }) {
+                    self.roles.joined_ms = now.monotonic_ms;
+                    self.compare();
+                }
+                if !entry.is_late {
+                    self.facts.note(&entry);
+                }
+                self.health = None;
+                if self.events.len() >= EVENTS_MAX {
+                    self.events.pop_front();
+                }
+                self.events.push_back(entry);
+            }
+        }
+    }
+
+    /// Takes the health as of the last event; `None` if it is not [reportable](crate::is_reportable).
+    pub fn handle_health(&mut self, now: Now, health: Option<Health>) {
+        self.health = health;
+        self.handle_timeout(now);
+    }
+
+    pub fn handle_update(&mut self, now: Now, from: &str, update: Update) {
+        self.set_time(now);
+        // A node that has just started may have missed this node's digests.
+        if self.roles.peers.insert(from.into()) {
+            self.compare();
+        }
+
+        let behind_ms =
+            Some(now.wall_ms.saturating_sub(update.now_ms)).filter(|ms| ms.unsigned_abs() >= STEP_MIN_MS);
+        for mut row in update.rows {
+            row.shift(behind_ms.unwrap_or(0));
+            // If this node becomes the keeper, it must not open another incident for these.
+            if update.is_keeper && !self.is_keeper() {
+                let last = self
+                    .events
+                    .iter()
+                    .rposition(|it| it.id.as_ref().is_some_and(|id| row.entry_ids.contains(id)));
+                self.events.drain(..last.map_or(0, |index| index + 1));
+            }
+            self.table.merge(row);
+            self.has_changed = true;
+        }
+        self.drop_duplicates();
+
+        if let Some((facts, timers)) = update.shared.filter(|_| !self.is_keeper()) {
+            self.facts = facts;
+            self.has_changed |= self.timers != timers;
+            self.timers = timers;
+            self.shift_shared(behind_ms.unwrap_or(0));
+            self.gap = None;
+        }
+
+        if let Some(digests) = update.digests.filter(|_| update.is_keeper || self.is_keeper()) {
+            let rows: Vec<Row> =
+                self.table.rows.iter().filter(|row| !digests.contains(&row.digest())).cloned().collect();
+            self.send_rows(&rows);
+            self.shared = None;
+        }
+    }
+
+    /// Takes the incidents of an earlier release, which are all that it has made of the events so far.
+    pub fn handle_converted(&mut self, rows: Vec<Row>) {
+        let oldest = rows.len().saturating_sub(event_log::incident::table::ROWS_MAX);
+        for mut row in rows.into_iter().skip(oldest) {
+            row.incident.entries.clear();
+            row.sequence = self.table.next_sequence();
+            if let Some(known) = self.table.row_mut(&row.incident.id) {
+                row.sequence = known.sequence;
+                row.revision.clone_from(&known.revision);
+                if *known == row || !known.is_converted {
+                    continue;
+                }
+                // That release may reopen an incident.
+                if row.deliveries >= known.deliveries {
+                    known.incident.state = row.incident.state;
+                }
+            }
+            self.commit(row);
+        }
+        self.drop_duplicates();
+    }
+
+    /// Takes the result of an [`Output::Deliver`].
+    pub fn handle_attempt(&mut self, now: Now, mut attempt: Attempt) {
+        self.set_time(now);
+        for recipient in self.recipients.iter_mut().filter(|it| it.target.id == attempt.target) {
+            recipient.is_busy = false;
+        }
+
+        let mut rows = Vec::new();
+        for id in std::iter::once(&attempt.incident).chain(&attempt.merged) {
+            if let Some(row) = self.table.row_mut(id) {
+                row.deliveries.entry(attempt.target.clone()).or_default().record(&attempt);
+                rows.push(row.clone());
+            }
+        }
+
+        // An earlier release knows these incidents by the ids of their events, and would send them again as the DC.
+        if !self.roles.partition.members.is_subset(&self.roles.peers) {
+            attempt.merged.extend(rows.iter().flat_map(|row| &row.entry_ids).cloned());
+        }
+        // The next node must know of a `Retry-After` before it knows that it is its turn.
+        self.outputs.push_back(Output::Announce(Box::new(Entry::new(now.wall_ms, Event::Notified(attempt)))));
+        self.send_rows(&rows);
+        self.has_changed = true;
+    }
+
+    /// Call at least twice a second.
+    pub fn handle_timeout(&mut self, now: Now) {
+        self.set_time(now);
+        self.facts.expire(now.wall_ms);
+        if now.monotonic_ms >= self.comparison_ms {
+            self.compare();
+        }
+        if now.monotonic_ms < self.roles.joined_ms + MERGING_MS {
+            return;
+        }
+
+        if self.is_keeper() {
+            self.keep();
+        } else if self.roles.keeper(now.monotonic_ms).is_some() {
+            self.keeper = Keeper::default();
+            self.report = None;
+            self.booted_ms = 0;
+            self.events.retain(|entry| now.wall_ms.saturating_sub(entry.at_ms) < EVENT_AGE_MAX_MS);
+        }
+        self.deliver();
+    }
+
+    fn set_time(&mut self, now: Now) {
+        let offset_ms = |it: Now| it.wall_ms.saturating_sub_unsigned(it.monotonic_ms);
+        let step_ms = offset_ms(now).saturating_sub(offset_ms(self.now));
+        if step_ms.unsigned_abs() >= STEP_MIN_MS {
+            self.shift(step_ms);
+        }
+        self.now = now;
+    }
+
+    fn shift(&mut self, by_ms: i64) {
+        self.shift_shared(by_ms);
+        self.keeper.shift(by_ms);
+        for row in &mut self.table.rows {
+            row.shift(by_ms);
+        }
+        for entry in &mut self.events {
+            entry.at_ms = entry.at_ms.saturating_add(by_ms);
+        }
+        self.has_changed = true;
+    }
+
+    fn shift_shared(&mut self, by_ms: i64) {
+        self.facts.shift(by_ms);
+        for timer in &mut self.timers {
+            timer.since_ms = timer.since_ms.saturating_add(by_ms);
+        }
+    }
+
+    fn long_timers(&self) -> Vec<Timer> {
+        self.timers.iter().filter(|it| it.is_long()).take(REPORTED_MAX).cloned().collect()
+    }
+
+    fn send(&mut self, update: Update) {
+        let update = Update { now_ms: self.now.wall_ms, is_keeper: self.is_keeper(), ..update };
+        self.outputs.push_back(Output::Send(Box::new(update)));
+    }
+
+    fn send_rows(&mut self, rows: &[Row]) {
+        for rows in rows.chunks(ROWS_PER_MESSAGE) {
+            self.send(Update { rows: rows.to_vec(), ..Update::default() });
+        }
+    }
+
+    fn compare(&mut self) {
+        self.comparison_ms = self.now.monotonic_ms + COMPARISON_MS;
+        self.send(Update {
+            digests: Some(self.table.rows.iter().map(Row::digest).collect()),
+            ..Update::default()
+        });
+    }
+
+    fn commit(&mut self, mut row: Row) {
+        row.revision = (row.revision.0.saturating_add(1), self.node.clone());
+        self.send_rows(std::slice::from_ref(&row));
+        self.table.merge(row);
+        self.has_changed = true;
+    }
+
+    /// An earlier release derives its own incident from a failure that has a row. It matters only if it was sent.
+    fn drop_duplicates(&mut self) {
+        if self.table.rows.iter().any(|row| row.is_converted) {
+            let known: BTreeSet<String> = self
+                .table
+                .rows
+                .iter()
+                .filter(|row| !row.is_converted)
+                .flat_map(|row| row.entry_ids.clone())
+                .collect();
+            self.table.rows.retain(|row| !known.contains(&row.incident.id) || !row.entry_ids.is_empty());
+        }
+    }
+
+    fn keep(&mut self) {
+        if let Some(health) = self.health.take() {
+            self.step(&health);
+            self.log_faults(&health);
+            self.health = Some(health);
+        }
+
+        let shared = Some((self.facts.clone(), self.long_timers()));
+        if shared != self.shared {
+            self.has_changed |= self.shared.as_ref().is_none_or(|(_, timers)| *timers != self.long_timers());
+            self.shared.clone_from(&shared);
+            self.send(Update { shared, ..Update::default() });
+        }
+    }
+
+    fn step(&mut self, health: &Health) {
+        if !health.problems.iter().any(|it| it.is_missing_node() || it.origin == Origin::Fault) {
+            self.booted_ms = 0;
+        }
+        for row in cut_off(&self.table, self.now.wall_ms) {
+            // What this node has measured meanwhile was no outage for the clients.
+            if row.incident.observer.as_ref() == Some(&self.node) {
+                self.keeper = Keeper::default();
+            }
+            self.commit(row);
+        }
+
+        let has_earlier_dc = self.roles.has_earlier_dc();
+        let open = self
+            .table
+            .rows
+            .iter()
+            .filter(|row| row.incident.is_open() && !(row.is_converted && has_earlier_dc));
+        let before: Vec<Row> = open.cloned().collect();
+        let mut rows = before.clone();
+        if let Some(gap) = self.gap.take() {
+            for row in rows.iter_mut().filter(|row| row.incident.updated_ms <= gap.from_ms) {
+                row.incident.unobserved.insert(0, gap);
+            }
+        }
+
+        let is_recorded = |id: &String| {
+            self.table.rows.iter().any(|row| row.entry_ids.contains(id) || row.incident.id == *id)
+        };
+        self.events.retain(|entry| !(entry.is_late && entry.id.as_ref().is_none_or(is_recorded)));
+
+        let now_ms = self.now.wall_ms;
+        let mut sequence = self.table.next_sequence();
+        let mut new_row = || {
+            sequence += 1;
+            let id = event_log::short_id(&format!("{} {sequence}", self.seed));
+            let incident =
+                Incident { observer: Some(self.node.clone()), ..Incident::new(id, now_ms, Trigger::Unknown) };
+            Row { sequence, ..Row::new(incident) }
+        };
+        let step = Step {
+            health,
+            events: self.events.drain(..).collect(),
+            timers: &mut self.timers,
+            new_row: if has_earlier_dc { None } else { Some(&mut new_row) },
+            is_booting: self.now.monotonic_ms < self.booted_ms,
+            now_ms,
+        };
+        self.keeper.step(&mut rows, step);
+
+        for (index, mut row) in rows.into_iter().enumerate() {
+            // From now on, another node's conversion of its own log must not replace it.
+            row.is_converted = false;
+            // A target is told of the incidents that are open while it exists.
+            for recipient in &self.recipients {
+                row.deliveries.entry(recipient.target.id.clone()).or_default();
+            }
+            if before.get(index) != Some(&row) {
+                if row.incident.is_open() {
+                    row.incident.updated_ms = now_ms;
+                }
+                self.commit(row);
+            }
+        }
+    }
+
+    /// Logs the problems of the open incidents when they change.
+    fn log_faults(&mut self, health: &Health) {
+        let faults = self.table.rows.iter().flat_map(|row| &row.incident.problems).take(REPORTED_MAX);
+        let report = Report {
+            faults: faults.cloned().collect(),
+            helpers: health.helpers.iter().cloned().collect(),
+            ..Report::default()
+        };
+        if self.report.as_ref() != Some(&report) && !self.roles.has_earlier_dc() {
+            self.report = Some(report.clone());
+            // An earlier release names the incident of a new fault after this entry.
+            let id = self.table.rows.last().map(|row| row.incident.id.clone());
+            let entry = Entry { id, ..Entry::new(self.now.wall_ms, Event::Health(report)) };
+            self.outputs.push_back(Output::Announce(Box::new(entry)));
+        }
+    }
+
+    fn deliver(&mut self) {
+        let now_ms = self.now.monotonic_ms;
+        let Some(turn) = self.roles.turn(&self.node, now_ms).filter(|_| !self.recipients.is_empty()) else {
+            return;
+        };
+        let has_earlier_dc = self.roles.has_earlier_dc();
+        let mut rows: Vec<&Row> =
+            self.table.rows.iter().filter(|row| !(row.is_converted && has_earlier_dc)).collect();
+        let mistaken = cut_off(&self.table, self.now.wall_ms);
+        rows.retain(|row| mistaken.iter().all(|it| it.incident.id != row.incident.id));
+
+        for recipient in self.recipients.iter_mut().filter(|it| !it.is_busy) {
+            if let Some(due) = recipient.outbox.next(&recipient.target, &rows, turn, now_ms) {
+                recipient.is_busy = true;
+                self.outputs.push_back(Output::Deliver(Box::new(due)));
+            }
+        }
+    }
+}
+
+/// Whether a row is the view of a node that was itself cut off: it could tell nobody, and another partition has a row about
+/// the loss of that node. Sending it now would blame the nodes that kept working.
+fn is_cut_off(row: &Row, table: &Table) -> bool {
+    let Some(observer) = row.incident.observer.as_ref() else {
+        return false;
+    };
+    let standing = |it: &Row| {
+        (
+            it.was_sent(),
+            !it.has(&Subject::Quorum),
+            it.incident.fencing.iter().any(|own| own.fenced_by.is_some()),
+            it.incident.unavailable().next().is_none(),
+        )
+    };
+    table.rows.iter().any(|other| {
+        matches!(&other.incident.trigger, Trigger::NodeLost { nodes, .. } if nodes.contains(observer))
+            && !other.entry_ids.is_disjoint(&row.entry_ids)
+            && standing(other) > standing(row)
+    })
+}
+
+/// Those rows and the later ones of their observers, ended without a message.
+fn cut_off(table: &Table, now_ms: i64) -> Vec<Row> {
+    let mut observers = Vec::new();
+    let mut rows = Vec::new();
+    for row in table.rows.iter().filter(|row| row.incident.is_open() && !row.was_sent()) {
+        if observers.contains(&&row.incident.observer) || is_cut_off(row, table) {
+            observers.push(&row.incident.observer);
+            rows.push(row.clone());
+        }
+    }
+
+    for row in &mut rows {
+        row.claims.clear();
+        row.incident.trigger =
+            Trigger::NodeStalled { node: row.incident.observer.clone().unwrap_or_default() };
+        row.incident.cause = None;
+        row.incident.outages.clear();
+        row.incident.fencing.clear();
+        row.incident.end(State::Unobserved, now_ms);
+    }
+    rows
+}

@@ -1,0 +1,227 @@
+//! Measures outages. The health says whether a service works, and the events since the previous health say since when.
+
+use std::collections::BTreeMap;
+
+use base::FenceAction;
+use event_log::history::{Interval, OPEN, Outage, primitive_id};
+use event_log::{Active, Entry, Event};
+
+use crate::{Health, Level, Origin, Problem, Reason};
+
+/// The first failed attempt of a check is dated by its node's clock, and is not believed if it is older than this.
+const CHECK_AGE_MAX_MS: i64 = 120_000;
+
+#[derive(Debug, Default)]
+struct Service {
+    /// The nodes that serve its clients.
+    nodes: Vec<String>,
+    /// The end of its last outage.
+    up_since_ms: i64,
+    outage: Option<Outage>,
+    /// The outage began with the loss of a node, on which the service may have kept running.
+    is_presumed: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Outages {
+    services: BTreeMap<String, Service>,
+    /// Those that have ended since the previous health.
+    ended: Vec<Outage>,
+}
+
+impl Outages {
+    /// Continues an outage that another keeper has recorded.
+    pub fn resume(&mut self, outage: &Outage) {
+        let service = || Service { outage: Some(outage.clone()), ..Service::default() };
+        self.services.entry(outage.resource.clone()).or_insert_with(service);
+    }
+
+    /// Those that have just ended, and then the ongoing one.
+    pub fn of<'a>(&'a self, id: &'a str) -> impl Iterator<Item = &'a Outage> {
+        let ongoing = self.services.get(id).and_then(|it| it.outage.as_ref());
+        self.ended.iter().filter(move |it| it.resource == id).chain(ongoing)
+    }
+
+    pub fn all(&self) -> impl Iterator<Item = &Outage> {
+        self.ended.iter().chain(self.services.values().filter_map(|it| it.outage.as_ref()))
+    }
+
+    pub fn shift(&mut self, by_ms: i64) {
+        for service in self.services.values_mut() {
+            service.up_since_ms = service.up_since_ms.saturating_add(by_ms);
+            if let Some(outage) = &mut service.outage {
+                outage.time.from_ms = outage.time.from_ms.saturating_add(by_ms);
+            }
+        }
+    }
+
+    pub fn update(&mut self, health: &Health, events: &[Entry], now_ms: i64) {
+        self.ended.clear();
+        for (id, _) in health.primitives.iter().filter(|(_, it)| it.is_service) {
+            self.services.entry(id.clone()).or_default();
+        }
+        for entry in events {
+            self.replay(health, entry);
+        }
+
+        let mut troubles: BTreeMap<&str, &Problem> = BTreeMap::new();
+        for problem in health.problems.iter().rev().filter(|it| it.level > Level::Degraded) {
+            troubles.extend(problem.resource.as_deref().map(|id| (id, problem)));
+        }
+        for id in self.services.keys().cloned().collect::<Vec<_>>() {
+            self.correct(health, &id, troubles.get(&*id).copied(), now_ms);
+        }
+        self.services.retain(|id, _| health.primitives.get(id).is_some_and(|it| it.is_service));
+    }
+
+    /// Applies what the health says of a service.
+    fn correct(&mut self, health: &Health, id: &str, trouble: Option<&Problem>, now_ms: i64) {
+        let nodes = health.primitives.get(id).map(|it| it.place.nodes.clone()).unwrap_or_default();
+        let Some(service) = self.services.get_mut(id) else { return };
+        let before = std::mem::replace(&mut service.nodes, nodes.clone());
+
+        match (nodes.first(), trouble) {
+            (Some(node), _) => {
+                if let Some(outage) =
+                    service.outage.as_mut().filter(|it| service.is_presumed && nodes.contains(&it.from_node))
+                {
+                    outage.is_unobserved = true;
+                }
+                self.end(id, Some(node), now_ms);
+            }
+            (None, None) => self.end(id, None, now_ms),
+            // The first start of a service ends no outage.
+            (None, Some(problem)) if problem.origin != Origin::Fault && before.is_empty() => {}
+            (None, Some(problem)) => {
+                let node = before.first().or(problem.node.as_ref()).map_or("", String::as_str);
+                self.begin(health, id, node, began_ms(problem, now_ms));
+            }
+        }
+    }
+
+    fn replay(&mut self, health: &Health, entry: &Entry) {
+        let at_ms = entry.at_ms;
+        match &entry.event {
+            Event::Operation { resource, operation, node, took_ms, failure, active, .. } => {
+                let id = primitive_id(resource);
+                if let Some(active) = active {
+                    self.learn(health, id, active);
+                }
+
+                let last_step = if is_promotable(health, id) { "promote" } else { "start" };
+                match (operation.as_str(), failure) {
+                    ("stop" | "demote", _) => {
+                        self.leave(health, id, node, at_ms.saturating_sub_unsigned(*took_ms))
+                    }
+                    ("monitor" | "asyncmon" | "start" | "promote", Some(_)) => {
+                        self.leave(health, id, node, at_ms)
+                    }
+                    (done, None) if done == last_step || done == "migrate_from" => {
+                        self.arrive(health, id, node, at_ms)
+                    }
+                    _ => {}
+                }
+            }
+            Event::Lost { node, noticed_after_ms, resources } => {
+                for (id, active) in resources {
+                    self.learn(health, primitive_id(id), active);
+                }
+                self.lose(health, node, at_ms.saturating_sub_unsigned(noticed_after_ms.unwrap_or(0)));
+            }
+            Event::Fenced { node, action, failure: None, .. }
+                if FenceAction::parse(action) != Some(FenceAction::On) =>
+            {
+                self.lose(health, node, at_ms);
+            }
+            Event::Decided(decision) => {
+                for check in
+                    decision.problems.iter().filter(|it| it.is_failed_check() && it.level == Level::Down)
+                {
+                    if let (Some(id), Some(node)) = (&check.resource, &check.node) {
+                        self.leave(health, id, node, began_ms(check, at_ms));
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// A new keeper has not seen where a service ran before the failure.
+    fn learn(&mut self, health: &Health, id: &str, active: &Active) {
+        if let Some(service) =
+            self.services.get_mut(id).filter(|it| it.nodes.is_empty() && it.outage.is_none())
+        {
+            service.nodes.clone_from(if is_promotable(health, id) {
+                &active.promoted
+            } else {
+                &active.nodes
+            });
+        }
+    }
+
+    fn lose(&mut self, health: &Health, node: &str, at_ms: i64) {
+        let hit = self.services.iter().filter(|(_, it)| it.nodes.iter().any(|own| own == node));
+        for id in hit.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
+            self.leave(health, &id, node, at_ms);
+            self.services.entry(id).and_modify(|it| it.is_presumed = true);
+        }
+    }
+
+    fn leave(&mut self, health: &Health, id: &str, node: &str, at_ms: i64) {
+        let Some(service) = self.services.get_mut(id) else { return };
+        let Some(index) = service.nodes.iter().position(|own| own == node) else { return };
+        service.nodes.remove(index);
+        if service.nodes.is_empty() {
+            self.begin(health, id, node, at_ms);
+        }
+    }
+
+    fn arrive(&mut self, health: &Health, id: &str, node: &str, at_ms: i64) {
+        let Some(service) = self.services.get_mut(id).filter(|_| health.failed_check(id, node).is_none())
+        else {
+            return;
+        };
+        if !service.nodes.iter().any(|own| own == node) {
+            service.nodes.push(node.into());
+        }
+        self.end(id, Some(node), at_ms);
+    }
+
+    fn begin(&mut self, health: &Health, id: &str, node: &str, at_ms: i64) {
+        let Some(service) = self.services.get_mut(id).filter(|it| it.outage.is_none()) else { return };
+        service.is_presumed = false;
+        service.outage = Some(Outage {
+            resource: id.into(),
+            from_node: node.into(),
+            to_node: None,
+            time: Interval { from_ms: at_ms.max(service.up_since_ms), to_ms: OPEN },
+            is_promotion: is_promotable(health, id),
+            is_unobserved: false,
+        });
+    }
+
+    fn end(&mut self, id: &str, node: Option<&str>, at_ms: i64) {
+        let Some(service) = self.services.get_mut(id) else { return };
+        let Some(mut outage) = service.outage.take() else { return };
+        outage.to_node = node.map(str::to_string);
+        outage.time.to_ms =
+            if outage.is_unobserved { outage.time.from_ms } else { at_ms.max(outage.time.from_ms) };
+        service.up_since_ms = at_ms;
+        self.ended.push(outage);
+    }
+}
+
+fn is_promotable(health: &Health, id: &str) -> bool {
+    health.primitives.get(id).is_some_and(|it| it.is_promotable)
+}
+
+fn began_ms(problem: &Problem, noticed_ms: i64) -> i64 {
+    match problem.reason {
+        Reason::CheckFailed { since_ms: Some(ms) }
+            if (0..CHECK_AGE_MAX_MS).contains(&noticed_ms.saturating_sub(ms)) =>
+        {
+            ms
+        }
+        _ => noticed_ms,
+    }
+}

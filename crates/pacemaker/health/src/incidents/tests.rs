@@ -1,0 +1,167 @@
+use event_log::incident::Severity::{self, Critical, Info, Warning};
+use event_log::notification::{Channel, Options};
+
+use super::*;
+use crate::tests::{ban, cib, health, loss, primitive, with_attribute, with_property};
+
+const HEALTHY: [&str; 2] = ["a:start:0", ""];
+const ALONE: [&str; 2] = ["a:start:0", "offline"];
+
+fn pair(nodes: [&str; 2]) -> String {
+    cib(&primitive("a", ""), "", nodes)
+}
+
+fn down() -> String {
+    cib(&primitive("a", ""), &(ban("n1") + &ban("n2")), ["", ""])
+}
+
+/// A DC and the messages that it has sent.
+struct Dc {
+    incidents: Incidents,
+    now: Now,
+    options: Options,
+    log: Vec<Entry>,
+    sent: Vec<Due>,
+}
+
+impl Dc {
+    fn new(options: Options) -> Dc {
+        let now = Now { monotonic_ms: 0, wall_ms: 1_000_000_000 };
+        let incidents = Incidents::new(now, "n1".into(), String::new(), Stored::default());
+        let mut dc = Dc { incidents, now, options, log: Vec::new(), sent: Vec::new() };
+        dc.restart();
+        dc.run(&pair(HEALTHY), 5);
+        dc
+    }
+
+    fn restart(&mut self) {
+        let stored = self.incidents.poll_stored().unwrap();
+        self.incidents = Incidents::new(self.now, "n1".into(), self.now.monotonic_ms.to_string(), stored);
+        let partition =
+            Partition { members: ["n1".into()].into(), dc: Some("n1".into()), has_upstream_dc: false };
+        self.incidents.handle_partition(self.now, partition);
+        let channel = Channel::Script { path: "/t".into() };
+        self.incidents.handle_targets(vec![Target {
+            id: "t".into(),
+            channel,
+            options: self.options.clone(),
+            is_enabled: true,
+        }]);
+    }
+
+    fn note(&mut self, entry: Entry) {
+        self.log.push(entry.clone());
+        self.incidents.handle_event(self.now, entry);
+    }
+
+    /// Returns the severities of the messages in that time.
+    fn run(&mut self, cib: &str, seconds: u32) -> Vec<Severity> {
+        let known = self.sent.len();
+        self.incidents.handle_health(self.now, Some(health(cib, &self.log)));
+        for _ in 0..seconds {
+            self.now.monotonic_ms += 1_000;
+            self.now.wall_ms += 1_000;
+            self.incidents.handle_timeout(self.now);
+            while let Some(output) = self.incidents.poll_output() {
+                match output {
+                    Output::Deliver(due) => {
+                        self.incidents.handle_attempt(self.now, due.attempt());
+                        self.sent.push(*due);
+                    }
+                    Output::Announce(entry) => self.incidents.handle_event(self.now, *entry),
+                    Output::Send(_) => {}
+                }
+            }
+        }
+        self.sent[known..].iter().map(|due| due.severity).collect()
+    }
+}
+
+#[test]
+fn an_outage_during_a_warning_has_its_own_key_and_only_it_reaches_a_pager() {
+    let banned = cib(&primitive("a", ""), &ban("n2").replace("ban-", "cli-ban-"), HEALTHY);
+    let story = [banned.clone(), down(), banned, pair(HEALTHY)];
+
+    let mut dc = Dc::new(Options::default());
+    assert_eq!(story.each_ref().map(|cib| dc.run(cib, 30)), [[Warning], [Critical], [Info], [Info]]);
+    let keys: Vec<_> = dc.sent.iter().map(|due| &due.row.incident.id).collect();
+    assert!(keys[0] != keys[1] && keys[0] == keys[3] && keys[1] == keys[2]);
+
+    let mut dc = Dc::new(Options { is_critical_only: true, ..Options::default() });
+    assert_eq!(story.map(|cib| dc.run(&cib, 30)).concat(), [Critical, Info]);
+}
+
+#[test]
+fn an_outage_keeps_its_id_and_duration_across_clock_steps_and_a_restart() {
+    let mut dc = Dc::new(Options::default());
+    for step_ms in [7_200_000, -86_400_000] {
+        dc.run(&down(), 10);
+        dc.now.wall_ms += step_ms;
+    }
+    dc.run(&down(), 10);
+    dc.restart();
+    assert_eq!(dc.run(&down(), 10), []);
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+
+    let [incident] = &dc.incidents.table().incidents()[..] else { panic!() };
+    assert_eq!(incident.downtime_ms(dc.now.wall_ms), 40_000);
+    assert_eq!(incident.id, dc.sent[0].row.incident.id);
+}
+
+#[test]
+fn a_lost_node_is_sent_at_once_and_one_that_was_shut_down_after_ten_minutes() {
+    let mut dc = Dc::new(Options::default());
+    dc.note(loss());
+    assert_eq!(dc.run(&pair(ALONE), 5), [Warning]);
+    assert_eq!(dc.sent[0].row.incident.news(0), "a runs on n1; node n2 was lost");
+    assert_eq!(dc.run(&pair(HEALTHY), 5), [Info]);
+
+    dc.note(Entry::new(0, Event::Left { node: "n2".into() }));
+    assert_eq!(dc.run(&pair(ALONE), 300), []);
+    dc.restart();
+    assert_eq!(dc.run(&pair(ALONE), 290), []);
+    assert_eq!(dc.run(&pair(ALONE), 20), [Warning]);
+    assert_eq!(dc.run(&with_property(&pair(ALONE), "relevo-silenced-warnings", "node:n2"), 5), [Info]);
+}
+
+#[test]
+fn planned_work_holds_back_messages_for_a_limited_time() {
+    let standby = with_attribute(&cib(&primitive("a", ""), &ban("n2"), ["", ""]), "standby", "on");
+    let cases = [
+        (with_property(&standby, crate::accepted::PLANNED_STOPS, "a/9999/n1"), 14_390, Critical),
+        (with_property(&standby, crate::accepted::PLANNED_STOPS, "b/9999/n1"), 2, Critical),
+        (with_property(&pair(HEALTHY), "maintenance-mode", "true"), 14_390, Warning),
+        // A move whose start hangs.
+        (pair(["", ""]), 25, Critical),
+    ];
+    for (cib, quiet_s, severity) in cases {
+        let mut dc = Dc::new(Options::default());
+        assert_eq!(dc.run(&cib, quiet_s), []);
+        assert_eq!(dc.run(&cib, 20), [severity]);
+    }
+}
+
+#[test]
+fn the_rate_limit_merges_messages_and_drops_no_incident() {
+    let mut dc = Dc::new(Options::default());
+    for _ in 0..40 {
+        dc.note(Entry::new(0, Event::Crashed { node: "n2".into() }));
+        dc.run(&pair(HEALTHY), 5);
+    }
+    dc.run(&pair(HEALTHY), 120);
+    assert!(dc.sent.len() <= 10 + 4, "a burst, and then one per minute");
+    assert_eq!(dc.sent.iter().flat_map(Due::incidents).count(), 40);
+}
+
+#[test]
+fn a_stale_copy_does_not_reopen_an_incident() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&down(), 10);
+    let mut stale = dc.incidents.table().rows[0].clone();
+    stale.revision.0 += 100;
+    dc.run(&pair(HEALTHY), 10);
+
+    let before = dc.incidents.table().clone();
+    dc.incidents.handle_update(dc.now, "n2", Update { rows: vec![stale], ..Update::default() });
+    assert_eq!(*dc.incidents.table(), before);
+}

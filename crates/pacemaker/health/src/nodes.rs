@@ -1,0 +1,114 @@
+//! The problems of nodes, quorum and fencing.
+
+use base::Score;
+use scheduler::config::QuorumPolicy;
+use scheduler::{ClusterState, NodeIdx};
+
+use crate::{Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lacks_quorum, trials};
+
+pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
+    let mut found = Vec::from_iter(quorum(state, facts));
+    if facts.fencing_gap.is_some() && state.config.options.fencing_enabled {
+        found.push(Problem {
+            detail: facts.fencing_gap.clone(),
+            ..Problem::new(Level::Degraded, Reason::Unfenceable)
+        });
+    }
+    if facts.error.is_some() {
+        let unreadable = Problem::new(Level::Unknown, Reason::Unreadable);
+        found.push(Problem { origin: Origin::Expected, detail: facts.error.clone(), ..unreadable });
+    }
+
+    // The gateway of a virtual IP is one of its checks.
+    let mut pings = trials::ping_attributes(state);
+    pings.retain(|id, _| !health.helpers.contains(*id));
+    let pings: Vec<String> = pings.into_values().collect();
+
+    for node in state.config.nodes.indices() {
+        let own = state.node_state(node);
+        let name = state.node_name(node);
+        if (own.standby && !own.standby_on_fail) || own.maintenance {
+            health.withdrawn_nodes.insert(name.to_string());
+        }
+
+        found.extend(missing(state, node, facts, health.withdrawn_nodes.contains(name)));
+        if own.online {
+            found.extend_from_slice(facts.of_host(name));
+            found.extend(unhealthy(state, node, &pings));
+        }
+    }
+
+    for problem in found {
+        let is_silenced =
+            accepted::is_silenced(&state.config.cib, &problem, problem.node.as_deref().as_slice());
+        health.add(problem, is_silenced);
+    }
+}
+
+fn quorum(state: &ClusterState, facts: &Facts) -> Option<Problem> {
+    if state.config.dc.is_none() {
+        return Some(Problem { origin: Origin::Transition, ..Problem::new(Level::Unknown, Reason::NoDc) });
+    }
+    if lacks_quorum(state) {
+        let origin = if intent::is_shutting_down(state) { Origin::Expected } else { Origin::Fault };
+        return Some(Problem { origin, ..Problem::new(Level::Down, Reason::NoQuorum) });
+    }
+
+    let votes =
+        facts.votes.as_ref().filter(|_| state.config.options.no_quorum_policy != QuorumPolicy::Ignore)?;
+    let online = state.nodes().filter(|(node, own)| node.is_cluster_node() && own.online);
+    let present: Vec<u32> =
+        online.map(|(node, _)| votes.nodes.get(&*node.name).copied().unwrap_or(1)).collect();
+    let total = present.iter().copied().fold(votes.device.unwrap_or(0), u32::saturating_add);
+    if present.len() < 2 || total - present.iter().max()? >= votes.quorum {
+        return None;
+    }
+
+    let is_device_silent = votes.device == Some(0);
+    Some(Problem {
+        origin: if is_device_silent || present.len() >= votes.nodes.len() {
+            Origin::Fault
+        } else {
+            Origin::Expected
+        },
+        detail: is_device_silent.then(|| "the quorum device is not voting".into()),
+        ..Problem::new(Level::Degraded, Reason::LastVote)
+    })
+}
+
+/// The absence of a remote or guest node is a problem of its connection.
+fn missing(state: &ClusterState, node: NodeIdx, facts: &Facts, is_withdrawn: bool) -> Option<Problem> {
+    let name = state.node_name(node);
+    let own = state.node_state(node);
+    if own.unclean && !state.node(node).is_guest() {
+        let unclean = Problem::new(Level::Degraded, Reason::NodeUnclean).on(name);
+        return Some(Problem { detail: facts.failed_fencing(name), ..unclean });
+    }
+    if own.online || !state.node(node).is_cluster_node() {
+        return None;
+    }
+
+    // The status section does not tell a fenced node from one that has shut down.
+    let was_seen =
+        cib_model::status::node_named(&state.config.cib, name).is_some_and(|it| it.expected().is_some());
+    let is_lost = facts.is_lost(name) || (!facts.has_left(name) && (own.expected_up || !was_seen));
+    let origin = if is_lost && !is_withdrawn { Origin::Fault } else { Origin::Expected };
+    Some(Problem { origin, ..Problem::new(Level::Degraded, Reason::NodeOffline).on(name) })
+}
+
+fn unhealthy(state: &ClusterState, node: NodeIdx, pings: &[String]) -> Option<Problem> {
+    let own = state.node_state(node);
+    let detail = if own.standby_on_fail {
+        "it is in standby after a failure".into()
+    } else if own.standby {
+        return None;
+    } else if state.health(node) == Score::MINUS_INFINITY {
+        "a #health attribute bans resources from it".into()
+    } else {
+        format!("{} is 0", pings.iter().find(|name| own.attribute(name) == Some("0"))?)
+    };
+    Some(Problem {
+        detail: Some(detail),
+        ..Problem::new(Level::Degraded, Reason::NodeUnhealthy).on(state.node_name(node))
+    })
+}

@@ -1,0 +1,256 @@
+//! Asks the scheduler what would run if the cluster were different, above all if a node failed.
+//!
+//! A lack of redundancy is a fault only if a repair would end it. What no repair changes is the configuration's purpose.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use base::{OcfExit, Score, Task};
+use cib_model::nvset::{self, NvPair, SetKind};
+use cib_model::status::{self, Record};
+use event_log::history::primitive_id;
+use scheduler::{ClusterState, Role, Schedule};
+use xml::{Document, Element, NodeId};
+
+/// The limit of nodes × nodes × primitives up to which the loss of each node is tried. Beyond it, a status would take too long.
+const SIZE_MAX: usize = 4_000;
+/// The constraints of moves and bans, and those with which DRBD prevents the promotion of outdated data.
+const LEFT_OVER: [&str; 5] =
+    ["cli-prefer-", "cli-ban-", "cli-standby-", "pcs-relocate-", "drbd-fence-by-handler"];
+const FAILURE_ATTRIBUTES: [&str; 3] = ["fail-count-", "last-failure-", "#health"];
+const PROMOTION_SCORE: &str = "master-";
+
+/// What a trial assumes to be gone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Repair {
+    Nothing,
+    /// Failures, left-over constraints, and bad results of checks.
+    Faults,
+    /// Those, and the absence or standby of any node.
+    Absences,
+    /// The location constraints that depend on the date.
+    Calendar,
+}
+
+/// The result of one run of the scheduler.
+pub struct Trial {
+    pub schedule: Schedule,
+    /// The instances that each primitive has in each role after the transition.
+    counts: BTreeMap<(String, Role), isize>,
+}
+
+impl Trial {
+    fn new(schedule: Schedule) -> Trial {
+        let mut counts = BTreeMap::new();
+        let mut add = |id: &str, role, count| *counts.entry((id.to_string(), role)).or_default() += count;
+        for (resource, own) in schedule.state.resources().filter(|(it, _)| it.is_primitive()) {
+            for _ in
+                own.active_on.iter().filter(|node| schedule.state.node_state(**node).is_online_and_clean())
+            {
+                add(resource.configured_id(), Role::Started, 1);
+                add(resource.configured_id(), Role::Promoted, isize::from(own.role == Role::Promoted));
+            }
+        }
+
+        for call in schedule.agent_calls() {
+            let id = primitive_id(call.resource);
+            match call.task {
+                Task::Start | Task::MigrateFrom => add(id, Role::Started, 1),
+                Task::Stop => add(id, Role::Started, -1),
+                Task::Promote => add(id, Role::Promoted, 1),
+                Task::Demote => add(id, Role::Promoted, -1),
+                _ => {}
+            }
+        }
+        Trial { schedule, counts }
+    }
+
+    pub(crate) fn count(&self, primitive: &str, role: Role) -> usize {
+        self.counts.get(&(primitive.into(), role)).map_or(0, |count| usize::try_from(*count).unwrap_or(0))
+    }
+}
+
+/// The node that is lost, and what is repaired.
+type Question = (Option<String>, Repair);
+
+/// The trials for one state of the cluster. Each runs at most once, when it is first needed.
+pub struct Trials<'a> {
+    state: &'a ClusterState,
+    is_small: bool,
+    answers: RefCell<BTreeMap<Question, Option<Rc<Trial>>>>,
+    best_results: OnceCell<BTreeMap<&'a str, &'a str>>,
+}
+
+impl<'a> Trials<'a> {
+    #[must_use]
+    pub fn new(state: &'a ClusterState) -> Trials<'a> {
+        let nodes = state.nodes().filter(|(node, _)| !node.is_guest()).count();
+        let primitives =
+            state.resources().filter(|(it, _)| it.is_primitive()).map(|(it, _)| it.configured_id().as_str());
+        let is_small = nodes * nodes * primitives.collect::<BTreeSet<_>>().len() <= SIZE_MAX;
+        Trials { state, is_small, answers: RefCell::default(), best_results: OnceCell::new() }
+    }
+
+    pub(crate) fn is_small(&self) -> bool {
+        self.is_small
+    }
+
+    /// What happens when this node has failed and been fenced; `None` if the cluster is too large.
+    #[must_use]
+    pub fn without(&self, node: &str) -> Option<Rc<Trial>> {
+        self.ask(Some(node), Repair::Nothing)
+    }
+
+    pub(crate) fn ask(&self, lost: Option<&str>, repair: Repair) -> Option<Rc<Trial>> {
+        if lost.is_some() && !self.is_small {
+            return None;
+        }
+
+        let run = || {
+            let schedule = scheduler::schedule(self.edited(lost, repair)?, &self.state.config.settings);
+            Some(Rc::new(Trial::new(schedule.ok()?)))
+        };
+        self.answers.borrow_mut().entry((lost.map(str::to_string), repair)).or_insert_with(run).clone()
+    }
+
+    fn edited(&self, lost: Option<&str>, repair: Repair) -> Option<Document> {
+        let original: &Document = &self.state.config.cib;
+        let obstacles = obstacles(original, repair);
+        if repair == Repair::Calendar && obstacles.is_empty() {
+            return None;
+        }
+
+        let mut cib = original.clone();
+        for element in obstacles {
+            cib.remove(element);
+        }
+
+        for (node, own) in self.state.nodes() {
+            let Some(entry) = status::node_named(original, &node.name).map(|it| it.element().id()) else {
+                continue;
+            };
+            if lost == Some(&*node.name) {
+                reset(&mut cib, entry, ["false", "offline", "down", "down"]);
+                // The scheduler would otherwise connect to it again.
+                if !node.is_cluster_node() {
+                    set_attribute(&mut cib, entry, "standby", "on");
+                }
+                continue;
+            }
+
+            if repair == Repair::Absences && node.is_cluster_node() && !own.is_online_and_clean() {
+                reset(&mut cib, entry, ["true", "online", "member", "member"]);
+            }
+            if matches!(repair, Repair::Faults | Repair::Absences) {
+                for (name, value) in self.best_results.get_or_init(|| best_results(self.state)) {
+                    set_attribute(&mut cib, entry, name, value);
+                }
+            }
+        }
+        Some(cib)
+    }
+}
+
+fn locations(cib: &Document) -> impl Iterator<Item = Element<'_>> {
+    let section = cib.root_element().path(&["configuration", "constraints"]);
+    section.into_iter().flat_map(|it| it.children_named("rsc_location"))
+}
+
+fn is_left_over(location: Element<'_>) -> bool {
+    location.attr("id").is_some_and(|id| LEFT_OVER.iter().any(|prefix| id.starts_with(prefix)))
+}
+
+/// The left-over constraints that name one of these resources.
+pub(crate) fn left_overs<'a>(cib: &'a Document, resources: &[&str]) -> Vec<&'a str> {
+    let own = locations(cib).filter(|it| it.attr("rsc").is_some_and(|id| resources.contains(&id)));
+    own.filter(|it| is_left_over(*it)).filter_map(|it| it.attr("id")).collect()
+}
+
+/// The permanent and the transient attributes of all nodes.
+fn node_attributes(cib: &Document) -> impl Iterator<Item = NvPair<'_>> {
+    let transient = status::nodes(cib).filter_map(|node| node.element().child("transient_attributes"));
+    transient.chain(cib.root_element().path(&["configuration", "nodes"])).flat_map(nvset::pairs_below)
+}
+
+pub(crate) fn is_bad_result(record: Record<'_>) -> bool {
+    let is_state = |exit| [OcfExit::OK, OcfExit::NOT_RUNNING, OcfExit::RUNNING_PROMOTED].contains(&exit);
+    let is_good =
+        record.exit() == record.expected_exit() || (record.is_probe() && record.exit().is_some_and(is_state));
+    !is_good && !record.is_pending()
+}
+
+/// The elements that a repair removes.
+fn obstacles(cib: &Document, repair: Repair) -> Vec<NodeId> {
+    if repair == Repair::Nothing {
+        return Vec::new();
+    }
+    if repair == Repair::Calendar {
+        let dated = locations(cib).filter(|it| it.descendants().any(|part| part.name() == "date_expression"));
+        return dated.filter(|it| !is_left_over(*it)).map(|it| it.id()).collect();
+    }
+
+    let mut found: Vec<NodeId> = locations(cib).filter(|it| is_left_over(*it)).map(|it| it.id()).collect();
+    let histories = status::nodes(cib).flat_map(|node| node.histories());
+    found.extend(histories.filter(|it| it.records().any(is_bad_result)).map(|it| it.element().id()));
+    for pair in node_attributes(cib) {
+        let name = pair.name().unwrap_or_default();
+        let is_absence = repair == Repair::Absences && matches!(name, "standby" | "maintenance" | "shutdown");
+        if is_absence || FAILURE_ATTRIBUTES.iter().any(|prefix| name.starts_with(prefix)) {
+            found.push(pair.node());
+        }
+    }
+    found
+}
+
+/// The node attributes that `ping` resources maintain, by the id of the resource.
+pub(crate) fn ping_attributes(state: &ClusterState) -> BTreeMap<&str, String> {
+    let mut found = BTreeMap::new();
+    for (index, resource) in state.config.resources.enumerate() {
+        if resource.is_primitive() && resource.agent().kind.as_deref() == Some("ping") {
+            let name = state.parameters_on(index, None).get("name").map_or("pingd", |it| it).to_string();
+            found.insert(resource.configured_id().as_str(), name);
+        }
+    }
+    found
+}
+
+/// The highest value that any node has for each check and promotion score.
+fn best_results(state: &ClusterState) -> BTreeMap<&str, &str> {
+    let mut checks: BTreeSet<String> = ping_attributes(state).into_values().collect();
+    for vip in cib_model::vip::all(&state.config.cib) {
+        checks.extend(vip.checks.iter().filter(|it| !it.tests_role()).map(|it| it.resource.id().to_string()));
+    }
+
+    let mut best = BTreeMap::new();
+    for (name, value) in node_attributes(&state.config.cib).filter_map(NvPair::entry) {
+        if checks.contains(name) || name.starts_with(PROMOTION_SCORE) || name.starts_with("ethmonitor-") {
+            let known = best.entry(name).or_insert(value);
+            if value.parse::<Score>().ok() > known.parse().ok() {
+                *known = value;
+            }
+        }
+    }
+    best
+}
+
+/// Gives a node this membership, and neither a history nor attributes.
+fn reset(cib: &mut Document, node_state: NodeId, values: [&str; 4]) {
+    for part in cib.child_elements(node_state) {
+        cib.remove(part);
+    }
+    for (name, value) in ["in_ccm", "crmd", "join", "expected"].into_iter().zip(values) {
+        cib.set_attr(node_state, name, value);
+    }
+}
+
+fn set_attribute(cib: &mut Document, node_state: NodeId, name: &str, value: &str) {
+    let owner = cib.child(node_state, "transient_attributes");
+    let owner = owner.unwrap_or_else(|| cib.append(node_state, "transient_attributes"));
+    let set = nvset::sets(cib.element(owner), SetKind::Instance).next().map(nvset::NvSet::node);
+    if let Some(set) = set {
+        nvset::set_pair(cib, set, name, value);
+    } else {
+        nvset::append(cib, owner, SetKind::Instance, &[(name, value)]);
+    }
+}

@@ -1,0 +1,110 @@
+//! Publishes the table of incidents below `/run`, and keeps a copy on the disk. A full or stalled disk affects only that copy.
+
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::sync::mpsc::{SyncSender, TrySendError, sync_channel};
+use std::thread::JoinHandle;
+
+use health::Facts;
+use health::incidents::{CURRENT_FILE, DIRECTORY, FACTS_FILE, Incidents, Stored, TABLE_FILE};
+
+use crate::events::event_store;
+use crate::log::Log;
+use crate::store::cluster_files;
+
+const DIRECTORY_MODE: u32 = 0o750;
+/// Without ACLs, the group `haclient` may read the whole CIB, and therefore the incidents.
+const GROUP_MODE: u32 = 0o640;
+const PRIVATE_MODE: u32 = 0o600;
+
+/// `None` if this node has never kept a table. The peers restore one that is damaged.
+pub fn load(log: &Log) -> Option<Stored> {
+    let mut exists = false;
+    for path in [DIRECTORY, event_store::DIRECTORY].map(|directory| Path::new(directory).join(TABLE_FILE)) {
+        let Ok(bytes) = fs::read(&path) else { continue };
+        exists = true;
+        match serde_json::from_slice(&bytes) {
+            Ok(stored) => return Some(stored),
+            Err(error) => log.warning("pacemakerd", &format!("Cannot read {}: {error}", path.display())),
+        }
+    }
+    exists.then(Stored::default)
+}
+
+fn write(directory: &str, name: &str, mode: u32, content: &[u8]) -> io::Result<()> {
+    cluster_files::directory(Path::new(directory), DIRECTORY_MODE)?;
+    cluster_files::replace(&Path::new(directory).join(name), mode, content)
+}
+
+fn json(value: &impl serde::Serialize) -> Vec<u8> {
+    // Serialisation fails only for maps with non-string keys, and there are none.
+    serde_json::to_vec(value).unwrap_or_default()
+}
+
+pub struct Files {
+    mode: u32,
+    facts: Option<Facts>,
+    /// The files that wait for room below `/run`, and the table that waits for the disk's thread.
+    unpublished: Vec<(&'static str, Vec<u8>)>,
+    unsaved: Option<Vec<u8>>,
+    disk: SyncSender<Vec<u8>>,
+    writer: JoinHandle<()>,
+}
+
+impl Files {
+    pub fn start() -> Files {
+        let (disk, tables) = sync_channel::<Vec<u8>>(1);
+        let writer = std::thread::spawn(move || {
+            for table in tables {
+                // A full disk is an incident, whose end causes another attempt.
+                let _ = write(event_store::DIRECTORY, TABLE_FILE, PRIVATE_MODE, &table);
+            }
+        });
+        Files { mode: PRIVATE_MODE, facts: None, unpublished: Vec::new(), unsaved: None, disk, writer }
+    }
+
+    pub fn set_acls(&mut self, has_acls: bool) {
+        self.mode = if has_acls { PRIVATE_MODE } else { GROUP_MODE };
+        for name in [CURRENT_FILE, TABLE_FILE] {
+            // The file may not exist yet.
+            let _ = fs::set_permissions(Path::new(DIRECTORY).join(name), Permissions::from_mode(self.mode));
+        }
+    }
+
+    /// Writes what has changed, or could not be written before.
+    pub fn publish(&mut self, incidents: &mut Incidents) {
+        let facts = incidents.facts();
+        if self.facts.as_ref() != Some(facts)
+            && write(DIRECTORY, FACTS_FILE, GROUP_MODE, &json(facts)).is_ok()
+        {
+            self.facts = Some(facts.clone());
+        }
+
+        if let Some(stored) = incidents.poll_stored() {
+            let table = json(&stored);
+            self.unpublished =
+                vec![(CURRENT_FILE, json(&stored.table.current())), (TABLE_FILE, table.clone())];
+            self.unsaved = Some(table);
+        }
+        self.unpublished.retain(|(name, content)| write(DIRECTORY, name, self.mode, content).is_err());
+        if let Some(Err(TrySendError::Full(table))) =
+            self.unsaved.take().map(|table| self.disk.try_send(table))
+        {
+            self.unsaved = Some(table);
+        }
+    }
+
+    /// Withdraws what describes the present, and waits for the disk.
+    pub fn close(self) {
+        for name in [FACTS_FILE, CURRENT_FILE] {
+            let _ = fs::remove_file(Path::new(DIRECTORY).join(name));
+        }
+        if let Some(table) = self.unsaved {
+            let _ = self.disk.send(table);
+        }
+        drop(self.disk);
+        let _ = self.writer.join();
+    }
+}
