@@ -1,21 +1,36 @@
 # Run with: promtool test rules relevo.rules.test.yml
 rule_files: [relevo.rules.yml]
 tests:
-  - name: a healthy cluster does not hide another one with the same resource
+  - name: a healthy pair raises no alert, and each failure raises one
     interval: 1m
     input_series:
-      - { series: 'ha_cluster_pacemaker_resources{cluster="a",instance="a1",resource="vip",status="active"}', values: 1x10 }
-      - { series: 'ha_cluster_pacemaker_resources{cluster="b",instance="b1",resource="vip",status="active"}', values: 0x10 }
-      - { series: 'relevo_service_health{cluster_name="a",instance="a1",resource="vip",level="down"}', values: 0x10 }
-      - { series: 'relevo_service_health{cluster_name="b",instance="b1",resource="vip",level="down"}', values: 1x10 }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: ClusterResourceStopped
-        exp_alerts:
-          - exp_labels: { cluster: b, resource: vip, severity: warning }
-            exp_annotations: { summary: Resource vip is not running on any node }
-      - eval_time: 10m
-        alertname: ClusterServiceDown
-        exp_alerts:
-          - exp_labels: { cluster_name: b, resource: vip, severity: critical }
-            exp_annotations: { summary: vip is down in cluster b }
+      - { series: 'up{job="cluster",cluster="healthy",instance="1"}', values: 1x10 }
+      - { series: 'ha_cluster_scrape_success{job="cluster",cluster="healthy",instance="1",collector="pacemaker"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="healthy",instance="1",severity="warning"}', values: 0x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="healthy",instance="1",severity="critical"}', values: 0x10 }
+      - { series: 'up{job="cluster",cluster="healthy",instance="2"}', values: 1x10 }
+      - { series: 'ha_cluster_scrape_success{job="cluster",cluster="healthy",instance="2",collector="pacemaker"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="healthy",instance="2",severity="warning"}', values: 0x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="healthy",instance="2",severity="critical"}', values: 0x10 }
+      - { series: 'up{job="cluster",cluster="one-node",instance="1"}', values: 1x10 }
+      - { series: 'ha_cluster_scrape_success{job="cluster",cluster="one-node",instance="1",collector="pacemaker"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="one-node",instance="1",severity="warning"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="one-node",instance="1",severity="critical"}', values: 0x10 }
+      - { series: 'up{job="cluster",cluster="one-node",instance="2"}', values: 0x10 }
+      - { series: 'up{job="cluster",cluster="outage",instance="1"}', values: 1x10 }
+      - { series: 'ha_cluster_scrape_success{job="cluster",cluster="outage",instance="1",collector="pacemaker"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="outage",instance="1",severity="warning"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="outage",instance="1",severity="critical"}', values: 1x10 }
+      - { series: 'up{job="cluster",cluster="outage",instance="2"}', values: 1x10 }
+      - { series: 'ha_cluster_scrape_success{job="cluster",cluster="outage",instance="2",collector="pacemaker"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="outage",instance="2",severity="warning"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="outage",instance="2",severity="critical"}', values: 1x10 }
+      - { series: 'up{job="cluster",cluster="dark",instance="1"}', values: 0x10 }
+      - { series: 'up{job="cluster",cluster="dark",instance="2"}', values: 0x10 }
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS)
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="ClusterNotHealthy",cluster="one-node"}', value: 1 }
+          - { labels: '{alertname="ClusterServiceDown",cluster="outage"}', value: 1 }
+          - { labels: '{alertname="ClusterNotRunning",cluster="dark"}', value: 1 }
