@@ -14,6 +14,7 @@ from .cluster import Cluster
 from .configuration import FENCING_DELAY_S
 from .faults import KINDS
 from .lab import LabError, read_text
+from .pager import Pager
 from .plan import Plan, Step, show
 
 # Marks a step in the ledger, such as a signal to a host that was off.
@@ -73,11 +74,14 @@ class Judge:
         self._cluster = cluster
         self._patience_s = patience_s
         self._rounds = 0
+        self._pager = Pager(cluster)
         self._first_sizes: dict[tuple[str, str], int] = {}
 
     def await_start(self) -> Outcome:
         outcome = Outcome()
         self._await_health(outcome, START_TIMEOUT_S)
+        if not outcome.verdicts:
+            self._pager.subscribe()
         self._first_sizes = self._sizes()
         self._judge_logs(outcome)
         return outcome
@@ -94,13 +98,16 @@ class Judge:
 
         outcome.add(Verdict.MISREPORTED, client.complaint())
         if not outcome.verdicts:
-            alarm, _ = self._await(lambda: reports.false_alarm(cluster), [], 0, self._patience_s)
-            outcome.add(Verdict.MISREPORTED, alarm)
+            alarm, _ = self._await(self._misreport, [], 0, self._patience_s)
+            outcome.add(Verdict.MISREPORTED, alarm or self._pager.false_recovery(client))
             outcome.add(Verdict.LOST, health.lost_change(cluster))
             outcome.add(Verdict.GROWTH, self._growth())
             outcome.add(Verdict.DEGRADED, health.refused_change(cluster, self._rounds))
         self._judge_logs(outcome)
         return outcome
+
+    def _misreport(self) -> str | None:
+        return reports.false_alarm(self._cluster) or self._pager.loose_end()
 
     def _apply(self, plan: Plan, outcome: Outcome) -> None:
         """Runs the steps. Lasting faults end only after the services have recovered, or have failed to."""

@@ -50,6 +50,8 @@ class Client:
         self._downtime_s = 0.0
         # When the service last ran exactly once.
         self._last_good = self._began
+        # The time of each sample, and whether the service ran.
+        self._samples: list[tuple[float, bool]] = []
         self._complaint: str | None = None
         self._ended = threading.Event()
         self._threads = [threading.Thread(target=self._sample)]
@@ -71,6 +73,7 @@ class Client:
         while not self._ended.wait(SAMPLE_S):
             copies = len(self._cluster.holders(SERVICE))
             now = time.time()
+            self._samples.append((now, copies > 0))
             if copies == 0:
                 self._downtime_s += now - previous
             elif copies == 1:
@@ -88,6 +91,12 @@ class Client:
                 holders = self._cluster.holders(SERVICE)
                 if is_ok and len(holders) != 1 and self._last_good == last_good:
                     self._complaint = f"{node} shows ok while {SERVICE} runs on {holders}"
+
+    def was_down(self, moment: float) -> bool:
+        """Whether the service was down for longer before this time than the cluster may take to notice."""
+        since = moment - self._cluster.setup.detection_s - KNOWN_AFTER_S
+        samples = [ran for at, ran in self._samples if since <= at <= moment + DOWNTIME_TOLERANCE_S]
+        return since >= self._began and bool(samples) and not any(samples)
 
     def complaint(self) -> str | None:
         return self._complaint or self._wrong_downtime()
