@@ -90,6 +90,12 @@ impl Outages {
                 self.end(id, Some(node), now_ms);
             }
             (None, None) => self.end(id, None, now_ms),
+            // A node whose Pacemaker has crashed keeps serving until it is lost or fenced.
+            (None, Some(problem)) if problem.reason == Reason::Unconfirmed && problem.detail.is_none() => {
+                if service.outage.is_none() {
+                    service.nodes.extend(problem.node.clone());
+                }
+            }
             // The first start of a service ends no outage.
             (None, Some(problem)) if problem.origin != Origin::Fault && before.is_empty() => {}
             (None, Some(problem)) => {
