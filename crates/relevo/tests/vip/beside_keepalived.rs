@@ -5,8 +5,9 @@
 
 use std::time::{Duration, Instant};
 
-use super::{Dice, NEW_CLUSTER, NODES, PATIENT, UPLINK, has, has_keepalived, on_both, seeds, web_hosts};
+use super::{NEW_CLUSTER, NODES, PATIENT, UPLINK, has, has_keepalived, on_both, seeds, web_hosts};
 use crate::common::Cluster;
+use crate::common::dice::Dice;
 
 const IP: &str = "172.31.0.101";
 const START: &str = "/usr/sbin/keepalived --vrrp -f /run/k.conf";

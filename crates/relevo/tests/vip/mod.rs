@@ -18,15 +18,6 @@ const PATIENT: &str = "totem token=10000";
 const UPLINK: &str = "ip link add eth1 type veth peer name far && ip link set eth1 up && ip link set far up && \
                       ip addr add 10.1.0.1/24 dev eth1";
 
-struct Dice(u64);
-
-impl Dice {
-    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        choices[(self.0 >> 33) as usize % choices.len()]
-    }
-}
-
 fn seeds() -> std::ops::RangeInclusive<u64> {
     1..=std::env::var("RELEVO_SEEDS").map_or(1, |count| count.parse().unwrap())
 }

@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::{Dice, NEW_CLUSTER, NODES, await_listed, has, seeds, web_hosts, web_server};
+use super::{NEW_CLUSTER, NODES, await_listed, has, seeds, web_hosts, web_server};
 use crate::common::Cluster;
 use crate::common::dice::Dice;
 
