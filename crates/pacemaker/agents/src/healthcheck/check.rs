@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use hyper::Uri;
-use sys::child::ChildExit;
 use sys::{RunError, Spawn};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -225,12 +224,7 @@ impl Server {
         })?;
 
         let Ok(status @ 1..) = finished.stdout_text().parse::<u16>() else { return Err(tls_error) };
-        require_success(status)?;
-        if finished.exit == ChildExit::Code(0) {
-            Ok(())
-        } else {
-            Err(io::Error::other("incomplete response"))
-        }
+        require_success(status)
     }
 }
 
@@ -249,6 +243,10 @@ mod tests {
     }
 
     fn verdict_on(response: &'static str, stays_open: bool) -> Result<(), String> {
+        verdict_within(60_000, response, stays_open)
+    }
+
+    fn verdict_within(timeout_ms: u64, response: &'static str, stays_open: bool) -> Result<(), String> {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let server = std::thread::spawn(move || {
@@ -257,7 +255,7 @@ mod tests {
             stream.write_all(response.as_bytes()).unwrap();
             stays_open.then_some(stream)
         });
-        let verdict = run(&url, 60_000);
+        let verdict = run(&url, timeout_ms);
         server.join().unwrap();
         verdict
     }
@@ -289,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn the_final_and_complete_response_decides() {
+    fn the_final_status_decides() {
         assert_eq!(
             verdict_on("HTTP/1.1 103 Hints\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", true),
             Ok(())
@@ -297,8 +295,7 @@ mod tests {
         assert_eq!(verdict_on("HTTP/1.0 200 OK\r\n\r\nok", false), Ok(()));
         assert_eq!(verdict_on("HTTP/1.0 503 No\r\n\r\n", false), Err("HTTP status 503".into()));
         assert_eq!(verdict_on("SSH-2.0\r\n", false), Err("the response is not HTTP".into()));
-        let cut = verdict_on("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nok", false);
-        assert!(cut.unwrap_err().starts_with("incomplete response"));
+        assert_eq!(verdict_on("HTTP/1.0 200 OK\r\n\r\nok", true), Ok(()));
     }
 
     #[test]
@@ -315,6 +312,9 @@ mod tests {
         for response in [
             "HTTP/1.1 200 OK",
             "HTTP/1.1 200 OK\n",
+            "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nok",
+            "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nok",
             "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nok",
             "HTTP/1.1 200 OK\r\nContent-Length: two\r\n\r\nok",
             r"HTTP/1.1 200 OK\r\n\r\n",
@@ -328,7 +328,8 @@ mod tests {
     fn a_chunked_body_ends_with_its_last_chunk() {
         let whole = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;a=b\r\n0\r\n0\r\n\r\n";
         assert_eq!(verdict_on(whole, true), Ok(()));
-        assert!(verdict_on(whole.strip_suffix("0\r\n\r\n").unwrap(), false).is_err());
+        let stalled = verdict_within(1_000, whole.strip_suffix("0\r\n\r\n").unwrap(), true);
+        assert!(stalled.unwrap_err().contains("timed out"));
         assert_eq!(verdict_on("HTTP/1.1 204 No Content\r\n\r\n", true), Ok(()));
     }
 

@@ -1,14 +1,17 @@
 //! Reads the response to an HTTP check.
 //!
 //! Many health endpoints are scripts behind xinetd or netcat. They answer before the request, omit the blank line after the
-//! headers, or end with a reset. An HTTP library refuses those, so this reader looks only at the status and the body's length.
+//! headers, announce a wrong length, or end with a reset. An HTTP library refuses those, so this reader judges only the status.
 
 use std::io;
+use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader, Take};
 
 /// A response counts as complete after this much of it.
 const LIMIT_BYTES: u64 = 1 << 20;
+/// How long a body without an announced length is read.
+const CLOSE_WAIT: Duration = Duration::from_millis(50);
 /// No Content and Not Modified.
 const WITHOUT_BODY: [u16; 2] = [204, 304];
 
@@ -50,20 +53,21 @@ impl<S: AsyncRead + Unpin> Response<S> {
         }
     }
 
-    /// Succeeds if the status is good and the announced body arrives.
+    /// Succeeds if the status is good. Waits for an announced body or the end of the connection, so that the check times out on a
+    /// server that hangs after its headers.
     pub async fn judge(mut self) -> io::Result<()> {
         require_success(self.status)?;
 
-        let is_complete = match self.headers().await {
-            _ if WITHOUT_BODY.contains(&self.status) => true,
+        match self.headers().await {
+            _ if WITHOUT_BODY.contains(&self.status) => {}
             Framing::Length(length) => self.discard(length).await,
-            Framing::Chunks => self.chunks().await,
+            Framing::Chunks => self.discard_chunks().await,
+            // Such a server may never close the connection. The short wait spares the others a broken pipe.
             Framing::Close => {
-                self.discard(LIMIT_BYTES).await;
-                true
+                let _ = tokio::time::timeout(CLOSE_WAIT, self.discard(LIMIT_BYTES)).await;
             }
-        };
-        if is_complete || self.stream.limit() == 0 { Ok(()) } else { Err(incomplete()) }
+        }
+        Ok(())
     }
 
     /// `None` at the end of the connection.
@@ -91,23 +95,17 @@ impl<S: AsyncRead + Unpin> Response<S> {
         Framing::Close
     }
 
-    /// Whether this many bytes have arrived.
-    async fn discard(&mut self, length: u64) -> bool {
+    async fn discard(&mut self, length: u64) {
         let mut part = (&mut self.stream).take(length);
-        tokio::io::copy_buf(&mut part, &mut tokio::io::sink()).await.is_ok_and(|count| count == length)
+        let _ = tokio::io::copy_buf(&mut part, &mut tokio::io::sink()).await;
     }
 
-    /// Whether the last chunk has arrived.
-    async fn chunks(&mut self) -> bool {
+    async fn discard_chunks(&mut self) {
         while let Some(line) = self.line().await {
             let digits = line.split([';', ' ']).next().unwrap_or_default();
-            let Ok(length) = u64::from_str_radix(digits, 16) else { return false };
-            if length == 0 {
-                return true;
-            }
+            let Ok(length @ 1..) = u64::from_str_radix(digits, 16) else { return };
             self.discard(length).await;
             self.line().await;
         }
-        false
     }
 }
