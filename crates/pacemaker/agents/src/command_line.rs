@@ -13,7 +13,7 @@ use crate::script::Script;
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// A POSIX shell reads these differently. For example, `a &>/dev/null` runs `a` in the background and always succeeds.
-const BASH_SYNTAX: [&str; 6] = ["&>", "|&", "[[ ", "<(", "<<<", "/dev/tcp/"];
+const BASH_SYNTAX: [&str; 8] = ["&>", ">& ", ">&/", "|&", "[[ ", "<(", "<<<", "/dev/tcp/"];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CommandLine {
@@ -111,7 +111,7 @@ fn advice(text: &str) -> String {
     }
 
     let shell = if BASH_SYNTAX.iter().any(|syntax| escaped.contains(syntax)) { "bash" } else { "sh" };
-    format!("write: {shell} -c {}", base::shell::quote(&escaped))
+    format!("quote it if it is part of an argument, or write: {shell} -c {}", base::shell::quote(&escaped))
 }
 
 /// Escapes the special characters that are evidently part of an argument, as in a URL or a regular expression. `None` if a
@@ -138,7 +138,7 @@ fn escape_arguments(text: &str) -> Option<String> {
             (None, '&') if before.ends_with(['&', '|', '<', '>']) || after.starts_with(['&', '>']) => {}
             (None, '&') if is_in_url || is_inside => escaped.push('\\'),
             (None, '&') => return None,
-            (None, ';') if is_inside && (is_in_url || after.contains('=')) => escaped.push('\\'),
+            (None, ';') if is_inside && after.contains('=') && !after.contains('$') => escaped.push('\\'),
             (None, '*') if is_in_url || before.ends_with('.') && !before.contains('/') => escaped.push('\\'),
             (None, '$') if after.is_empty() && !before.ends_with('$') => escaped.push('\\'),
             _ => {}
@@ -266,6 +266,8 @@ mod tests {
             "PROGRAM host=a;port=1",
             "true && PROGRAM http://h/?a=1&b=2 >/dev/null 2>&1",
             "PROGRAM &>/dev/null",
+            "PROGRAM >& /dev/null",
+            "true http://h/;PROGRAM",
             "PROGRAM ^a.*b$",
             "[[ PROGRAM == t?ue ]]",
         ] {
