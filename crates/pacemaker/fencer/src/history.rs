@@ -17,7 +17,7 @@ use crate::request::Sender;
 const MAX_KEPT: usize = 500;
 
 impl Fencer {
-    /// Answers a client that reads or clears the history. With the broadcast option, the peers take part.
+    /// Answers a client that reads or clears the history. The peers always clear too, or they would return the entries.
     pub(crate) fn serve_history(&mut self, client: &Sender, request: Element<'_>) {
         let bits = call_options(request);
         let target = self.history_target(request);
@@ -30,8 +30,7 @@ impl Fencer {
             self.clear_history(target);
         }
         match (clears, involves_peers) {
-            (true, true) => self.tell_history(None, options::CLEANUP | options::DISCARD_REPLY, target),
-            (true, false) => {}
+            (true, _) => self.tell_history(None, options::CLEANUP | options::DISCARD_REPLY, target),
             // The answer lists nothing, because the peers' entries arrive later.
             (false, true) => self.share_history(),
             (false, false) => {
@@ -51,9 +50,13 @@ impl Fencer {
         if call_options(message) & options::CLEANUP != 0 {
             // The sender clears again here, so that it keeps no entry that has ended since and that its peers now drop.
             self.clear_history(self.history_target(message).as_deref());
-        } else if !self.is_own(peer) {
+            return;
+        }
+
+        if !self.is_own(peer) {
             self.merge_history(now, named(message, "st_history"));
         }
+        self.notify("st_notify_history_synced", &Outcome::success(), None);
     }
 
     /// The node to which a request is limited.

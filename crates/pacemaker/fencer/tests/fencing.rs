@@ -763,7 +763,6 @@ fn clearing_the_history_spares_pending_operations_and_other_targets() {
 
     c.run(1_000);
     assert_eq!(clear(&mut c, "n3", CLEANUP | BROADCAST), [true, true]);
-    assert_eq!(clear(&mut c, "n1", CLEANUP), [false, true]);
-    assert_eq!(clear(&mut c, "n1", BROADCAST), [true, true], "the peer returns the entry");
-    assert_eq!(clear(&mut c, "n1", CLEANUP | BROADCAST), [false, false]);
+    assert_eq!(clear(&mut c, "n1", BROADCAST), [true, true]);
+    assert_eq!(clear(&mut c, "n1", CLEANUP), [false, false]);
 }
