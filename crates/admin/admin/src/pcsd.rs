@@ -6,8 +6,6 @@ use std::path::Path;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use pcsd_client::keys::{self, KeyError};
-use rustls_pki_types::pem::PemObject;
-use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::{Value, json};
 
 use crate::cluster::conf::{self, Nameless};
@@ -40,9 +38,8 @@ reports! {
 fn check_pair(certificate: &[u8], key: &[u8]) -> Result<(), PcsdReport> {
     let invalid =
         |error: &dyn std::error::Error| PcsdReport::InvalidCertificate { reason: error.to_string() };
-    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificate).collect();
-    let chain = chain.map_err(|error| invalid(&error))?;
-    let key = PrivateKeyDer::from_pem_slice(key).map_err(|error| invalid(&error))?;
+    let chain = keys::read_chain(certificate).map_err(|error| invalid(&error))?;
+    let key = keys::read_key(key).map_err(|error| invalid(&error))?;
     keys::certified(chain, &key).map(drop).map_err(|error| match error {
         KeyError::Mismatch => PcsdReport::KeyMismatch,
         other => invalid(&other),

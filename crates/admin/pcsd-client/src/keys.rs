@@ -14,6 +14,7 @@ use rustls::sign::{CertifiedKey, Signer, SigningKey};
 use rustls::{
     CertificateError, DigitallySignedStruct, Error, InconsistentKeys, SignatureAlgorithm, SignatureScheme,
 };
+use rustls_pki_types::pem::{self, PemObject as _};
 use rustls_pki_types::{
     AlgorithmIdentifier, CertificateDer, InvalidSignature, PrivateKeyDer, SignatureVerificationAlgorithm,
     SubjectPublicKeyInfoDer, alg_id,
@@ -32,14 +33,43 @@ const ECDSA_P521: SignatureScheme = SignatureScheme::ECDSA_NISTP521_SHA512;
 pub enum KeyError {
     #[error(
         "the key is corrupt or of an unsupported type; the supported types are RSA and RSA-PSS \
-         (without parameter restrictions) with 2048 to 4096 bits, ECDSA on P-256, P-384 or P-521, and \
-         Ed25519"
+         (without parameter restrictions) with 2048, 3072 or 4096 bits and an exponent of at least 65537, \
+         ECDSA on P-256, P-384 or P-521, and Ed25519"
     )]
     Unsupported,
     #[error("the certificate does not match the key")]
     Mismatch,
     #[error("the certificate cannot be used: {0}")]
     Certificate(#[from] Error),
+}
+
+/// The certificates in a PEM file, without the trust settings that `openssl x509 -trustout` appends to each.
+///
+/// # Errors
+/// If a section is malformed.
+pub fn read_chain(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, pem::Error> {
+    let text = without_byte_order_marks(file).replace(" TRUSTED CERTIFICATE-", " CERTIFICATE-");
+
+    let mut chain = Vec::new();
+    for section in CertificateDer::pem_slice_iter(text.as_bytes()) {
+        let section = section?;
+        let first_value = SliceReader::new(&section).and_then(|mut values| values.tlv_bytes());
+        chain.push(first_value.unwrap_or(&section).to_vec().into());
+    }
+    Ok(chain)
+}
+
+/// The private key in a PEM file.
+///
+/// # Errors
+/// If there is none, or it is malformed.
+pub fn read_key(file: &[u8]) -> Result<PrivateKeyDer<'static>, pem::Error> {
+    PrivateKeyDer::from_pem_slice(without_byte_order_marks(file).as_bytes())
+}
+
+/// A chain that was joined from several files can have a mark before each section.
+fn without_byte_order_marks(file: &[u8]) -> String {
+    String::from_utf8_lossy(file).replace('\u{feff}', "")
 }
 
 /// A certificate chain with its key, ready for a server.

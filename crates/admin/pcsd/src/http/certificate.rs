@@ -8,8 +8,7 @@ use pcsd_client::keys;
 use pcsd_client::keys::KeyError;
 use rustls::ServerConfig;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls_pki_types::pem::PemObject;
-use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+use rustls_pki_types::PrivateKeyDer;
 use sys::file::Staged;
 use tokio_rustls::TlsAcceptor;
 
@@ -104,12 +103,11 @@ impl TlsConfig {
             (false, true) => return Err(ReplaceError::NoKey),
             (false, false) => {}
         }
-        let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificate.as_bytes()).collect();
-        let chain = chain.map_err(ReplaceError::InvalidCertificate)?;
+        let chain = keys::read_chain(certificate.as_bytes()).map_err(ReplaceError::InvalidCertificate)?;
         if chain.is_empty() {
             return Err(ReplaceError::EmptyChain);
         }
-        let private = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(ReplaceError::InvalidKey)?;
+        let private = keys::read_key(key.as_bytes()).map_err(ReplaceError::InvalidKey)?;
         let certified = keys::certified(chain, &private).map_err(|error| match error {
             KeyError::Mismatch => ReplaceError::Mismatch,
             other => ReplaceError::Unusable(other),
@@ -139,9 +137,9 @@ fn stored(directory: &Path, host: &str) -> Result<CertifiedKey, CertificateError
     let fault = |error: rustls_pki_types::pem::Error| {
         CertificateError::Unreadable(directory.display().to_string(), error.to_string())
     };
-    let chain = CertificateDer::pem_file_iter(&certificate).map_err(fault)?;
-    let chain: Vec<CertificateDer<'static>> = chain.collect::<Result<_, _>>().map_err(fault)?;
-    let key = PrivateKeyDer::from_pem_file(&key).map_err(fault)?;
+    let read = |path| std::fs::read(path).map_err(|error| fault(rustls_pki_types::pem::Error::Io(error)));
+    let chain = keys::read_chain(&read(&certificate)?).map_err(fault)?;
+    let key = keys::read_key(&read(&key)?).map_err(fault)?;
     Ok(keys::certified(chain, &key)?)
 }
 
@@ -239,6 +237,18 @@ mod tests {
         assert!(presents_stored_certificate("pss", "rsa-pss -pkeyopt rsa_keygen_bits:2048").await);
         assert!(presents_stored_certificate("rsa", "rsa:2048").await);
         assert!(presents_stored_certificate("critical", "ed25519 -addext 1.2.3.4=critical,DER:0500").await);
+    }
+
+    #[test]
+    fn byte_order_marks_and_the_label_of_trusted_certificates_are_accepted() {
+        let directory = std::env::temp_dir().join(format!("relevo-key-marks-{}", std::process::id()));
+        let (certificate, key) = generate("n1").unwrap();
+        let trusted = certificate.pem().replace(" CERTIFICATE", " TRUSTED CERTIFICATE");
+        store(&directory, &format!("\u{feff}{trusted}"), &format!("\u{feff}{}", key.serialize_pem()))
+            .unwrap();
+
+        assert_eq!(stored(&directory, "n1").unwrap().cert, [certificate.der().clone()]);
+        std::fs::remove_dir_all(&directory).unwrap();
     }
 
     #[tokio::test]
