@@ -24,6 +24,8 @@ fn tour(name: &str, options: &[&str]) {
     let text =
         format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success() && text.contains(" 0 failed"), "{text}");
+    assert!(text.lines().count() <= 100, "longer than two screens:\n{text}");
+    assert_eq!(text.matches("the client's requests failed for").count(), 2, "{text}");
 }
 
 /// Records each change of a node's IPv4 addresses from now on.

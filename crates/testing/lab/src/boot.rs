@@ -125,6 +125,8 @@ fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: &[String])
     if host.is_server() {
         // Makes pcs use its systemd code path.
         make(&run.join("systemd/system"), 0o755)?;
+        let unit = run.join("systemd/system/hello.service");
+        std::fs::write(&unit, "[Service]\n").context(|| format!("cannot create {}", unit.display()))?;
     }
     let (uid, gid) = files.cluster_ids();
     chown(run.join("crm"), Some(uid), Some(gid)).context(|| "cannot change the owner of /run/crm".into())?;

@@ -4,6 +4,7 @@ use crate::api::{Lab, LabOptions};
 use crate::error::{Context, Error, Result};
 use crate::files::resolver_file;
 use crate::layout::{Layout, MAX_NODES, MAX_REMOTES, Stack};
+use crate::supervisor::is_inside_host;
 use crate::watch::{self, Format, WatchOptions};
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -32,8 +33,10 @@ const HELP: &str = "usage: relevo lab COMMAND
   web [PORT]            forward 127.0.0.1:PORT (default 2224) to port 2224 of the virtual IP
   dns on|off            enable or disable the lab's name server for `host`
   tour [--stack relevo|upstream] [--corosync relevo|upstream] [--keep]
-                        run the whole tutorial in a separate lab and check each step;
-                        --keep leaves the lab up after a failure
+       [--stay] [--verbose]
+                        check the pcs tutorial and show a failover, in a separate lab;
+                        --keep leaves the lab up after a failure, and --stay always;
+                        --verbose prints every command with its output
 
 The lab's state is in $RELEVO_LAB_DIR; the default is /run/relevo-lab (root) or $XDG_RUNTIME_DIR/relevo-lab.
 ";
@@ -75,6 +78,8 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
         ["__init", host, plan] => crate::init::run(host, plan).map(|()| 0),
         ["__addresses"] => crate::inside::addresses().map(|()| 0),
         ["__neighbours"] => crate::inside::neighbours().map(|()| 0),
+        ["__hello"] if is_inside_host() => crate::hello::serve().map(|()| 0),
+        ["__hello-client"] if is_inside_host() => crate::hello::measure_downtime().map(|()| 0),
         ["__terminal", ..] => crate::inside::on_terminal(raw.get(1..).unwrap_or_default()).map(|()| 0),
         ["up", options @ ..] => up(options),
         ["down"] => Lab::attach(None)?.down().map(|()| 0),
@@ -101,12 +106,7 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
             crate::web::forward(&Lab::attach(None)?, port).map(|()| 0)
         }
         ["dns", state @ ("on" | "off")] => dns(*state == "on"),
-        ["tour", options @ ..] => {
-            let keep = options.contains(&"--keep");
-            let options: Vec<&str> = options.iter().copied().filter(|o| *o != "--keep").collect();
-            let lab = up_options(&options, own_program()?)?;
-            crate::tour::run(&lab.program, lab.stack, keep)
-        }
+        ["tour", options @ ..] => tour(options),
         [other, ..] => Err(Error::Usage(unknown(other))),
     }
 }
@@ -164,6 +164,22 @@ fn up(options: &[&str]) -> Result<i32> {
     let names: Vec<String> = lab.plan().hosts().iter().map(|h| h.name.clone()).collect();
     sys::outln!("up: {} ({stack}); next: relevo lab shell nodo1", names.join(", "));
     Ok(0)
+}
+
+fn tour(words: &[&str]) -> Result<i32> {
+    let mut options = crate::tour::Options::default();
+    let mut others = Vec::new();
+    for word in words {
+        match *word {
+            "--keep" => options.keep = true,
+            "--stay" => options.stay = true,
+            "--verbose" => options.verbose = true,
+            other => others.push(other),
+        }
+    }
+
+    let lab = up_options(&others, own_program()?)?;
+    crate::tour::run(&lab.program, lab.stack, options)
 }
 
 fn status() -> Result<i32> {

@@ -13,6 +13,7 @@ mod enter;
 mod error;
 mod fence_agent;
 mod files;
+mod hello;
 mod init;
 mod inside;
 mod keeper;

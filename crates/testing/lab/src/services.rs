@@ -148,6 +148,15 @@ pub(crate) fn services(stack: Stack, role: Role) -> Vec<Service> {
         restart_after: None,
         stop_timeout: Duration::from_secs(10),
     });
+    all.push(Service {
+        name: "hello",
+        description: "Built-in web server",
+        programs: vec![program(&["relevo", "lab", "__hello"])],
+        requires: &[],
+        ready: Ready::Port(crate::hello::PORT),
+        restart_after: None,
+        stop_timeout: Duration::from_secs(10),
+    });
     all.extend(add_ons());
     all
 }

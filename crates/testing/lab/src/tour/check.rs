@@ -21,6 +21,8 @@ pub(super) enum Check {
     Lacks(&'static [&'static str]),
     /// Only this node has the virtual IP, as checked inside the nodes.
     HeldBy(&'static str),
+    /// `host` gets a web page from the virtual IP.
+    Served,
     /// No node has the virtual IP.
     HeldByNobody,
     /// The output, minus lines that contain the first text, is the second text.
@@ -48,6 +50,7 @@ impl Check {
             Check::Refuses(texts) => format!("is refused with {}", list(texts)),
             Check::Lacks(texts) => format!("does not print {}", list(texts)),
             Check::HeldBy(node) => format!("{VIRTUAL_IP} is on {node} only"),
+            Check::Served => format!("http://{VIRTUAL_IP}/ answers"),
             Check::HeldByNobody => format!("{VIRTUAL_IP} is on no node"),
             Check::Prints(..) => "the file is as the tutorial shows it".into(),
             Check::SameFile(path, length, mode) => {
@@ -76,6 +79,7 @@ impl Check {
                 })
             }
             Check::HeldBy(node) => succeeded().and_then(|()| holders_are(lab, &[node])),
+            Check::Served => succeeded().and_then(|()| served(lab)),
             Check::HeldByNobody => succeeded().and_then(|()| holders_are(lab, &[])),
             Check::Prints(except, expected) => succeeded().and_then(|()| prints(outcome, except, expected)),
             Check::SameFile(path, length, mode) => {
@@ -102,6 +106,14 @@ fn nodes(lab: &Lab) -> Vec<String> {
 fn said(lab: &Lab, host: &str, words: &[&str]) -> Option<String> {
     let output = lab.exec(host, words).ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+fn served(lab: &Lab) -> Verdict {
+    let url = format!("http://{VIRTUAL_IP}/");
+    match said(lab, "host", &["curl", "--fail", "--max-time", "1", &url]) {
+        Some(_) => Ok(()),
+        None => Err("the request fails".into()),
+    }
 }
 
 fn holders_are(lab: &Lab, expected: &[&str]) -> Verdict {

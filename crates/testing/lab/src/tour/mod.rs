@@ -1,65 +1,36 @@
 //! The tour: a cluster walkthrough, run as a user would type it and checked step by step.
 
 mod check;
-mod steps;
+mod client;
+mod demonstration;
+mod screen;
+mod step;
 mod terminal;
+mod tutorial;
 
 use crate::api::{Lab, LabOptions};
 use crate::error::Result;
-use crate::layout::{Layout, Stack};
-use crate::watch::{WatchOptions, WatchReport};
-use check::Check;
+use crate::layout::{DIRECTORY_VARIABLE, Layout, Stack};
+use client::Client;
+use screen::Screen;
 use std::ffi::OsStr;
 use std::path::Path;
 use std::time::{Duration, Instant};
+use step::{Action, On, Section, Step};
 use sys::signal::{SIGHUP, SIGINT, SIGTERM};
-use terminal::Typing;
 
-/// Lines of a command's output that are shown.
+/// Lines of a command's output that the transcript shows.
 const SHOWN_LINES: usize = 48;
-/// Maximum time for which a measured step is watched.
-const WATCH_SECONDS: u64 = 120;
-/// A watch continues this long after the check has passed, to catch late gaps.
-const WATCH_TAIL: Duration = Duration::from_millis(300);
 
-/// What a step does.
-#[derive(Clone, Copy, Debug)]
-enum Action {
-    /// A command line in a host.
-    Run(&'static str, &'static str),
-    /// The same, on a terminal, with what is typed into it.
-    Type(&'static str, &'static str, &'static [Typing]),
-    /// A command of the lab itself.
-    Lab(&'static [&'static str]),
-}
-
-/// Which stacks a step is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum On {
-    Both,
-    /// Relevo only, for steps where its tools are meant to do more than upstream's.
-    Ours,
-    Upstream,
-}
-
-/// One step of the tour.
-#[derive(Clone, Copy, Debug)]
-struct Step {
-    action: Action,
-    check: Check,
-    /// How long the check is repeated until it passes; output checks repeat the command.
-    wait_timeout: Duration,
-    /// If set, the virtual IP's downtime is measured and listed in the summary under this name.
-    measured: Option<&'static str>,
-    on: On,
-    /// Later steps depend on this one, so the tour ends if it fails.
-    essential: bool,
-}
-
-#[derive(Debug)]
-enum Item {
-    Title(&'static str),
-    Step(Step),
+/// The options of `relevo lab tour`.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Options {
+    /// Leave the lab up after a failure.
+    pub(crate) keep: bool,
+    /// Leave the lab up in any case.
+    pub(crate) stay: bool,
+    /// Print the full transcript.
+    pub(crate) verbose: bool,
 }
 
 /// Outcome of a command.
@@ -71,9 +42,10 @@ struct Outcome {
 
 struct Tour<'a> {
     lab: &'a Lab,
+    screen: Screen,
     passed: usize,
     failed: Vec<String>,
-    blackouts: Vec<(&'static str, WatchReport)>,
+    blackouts: Vec<(&'static str, Duration)>,
 }
 
 /// System programs that the tour runs, and the packages that provide them.
@@ -92,9 +64,8 @@ fn missing_programs(path: &OsStr) -> Option<String> {
     })
 }
 
-/// Runs the tour in its own lab and returns the exit status: 0 if every check passed. With `keep`, the lab stays up for
-/// inspection after a failure.
-pub(crate) fn run(program: &Path, stack: Stack, keep: bool) -> Result<i32> {
+/// Runs the tour in its own lab and returns the exit status: 0 if every check passed.
+pub(crate) fn run(program: &Path, stack: Stack, options: Options) -> Result<i32> {
     let start = Instant::now();
     if let Some(message) = missing_programs(&std::env::var_os("PATH").unwrap_or_default()) {
         sys::errln!("{message}");
@@ -109,31 +80,45 @@ pub(crate) fn run(program: &Path, stack: Stack, keep: bool) -> Result<i32> {
     if let Ok(signals) = signals {
         take_down_when_interrupted(lab.clone(), signals);
     }
-    let mut tour = Tour { lab: &lab, passed: 0, failed: Vec::new(), blackouts: Vec::new() };
-    for item in steps::steps() {
-        match item {
-            Item::Title(title) => sys::outln!("\n=== {title} ===\n"),
-            Item::Step(step) => {
-                let ours = lab.plan().stack != Stack::Upstream;
-                let meant = step.on == On::Both || (step.on == On::Ours) == ours;
-                if meant && !tour.step(&step) && step.essential {
-                    sys::outln!("The remaining steps depend on this one; stopping the tour.\n");
-                    break;
-                }
-            }
-        }
+
+    let screen = Screen::new(options.verbose);
+    let mut tour = Tour { lab: &lab, screen, passed: 0, failed: Vec::new(), blackouts: Vec::new() };
+    let is_complete = tour.check_tutorial() && (stack == Stack::Upstream || tour.demonstrate());
+    if !is_complete {
+        sys::outln!("The remaining steps depend on this one; stopping the tour.");
     }
-    let status = tour.summary(start.elapsed());
-    if keep && status != 0 {
-        sys::outln!(
-            "  The lab is still up: export {}={}",
-            crate::layout::DIRECTORY_VARIABLE,
-            lab.dir().display()
-        );
-    } else {
+
+    let has_failed = !tour.failed.is_empty();
+    tour.print_downtimes();
+    if !has_failed && stack != Stack::Upstream {
+        print_next_steps(&lab, options);
+    }
+    tour.print_result(start.elapsed());
+
+    if has_failed && (options.keep || options.stay) {
+        sys::outln!("  The lab is still up: export {DIRECTORY_VARIABLE}={}", lab.dir().display());
+    } else if !options.stay {
         lab.down()?;
     }
-    Ok(status)
+    Ok(i32::from(has_failed))
+}
+
+fn print_next_steps(lab: &Lab, options: Options) {
+    // Under `cargo run`, the program is not in PATH.
+    let program = std::env::args_os().next().unwrap_or_default();
+    let relevo = program.to_string_lossy();
+
+    if options.stay {
+        sys::outln!("\nThe cluster is still running. To use it:");
+    } else {
+        sys::outln!("\nTo keep this cluster and open its web UI:");
+        sys::outln!("  {relevo} lab tour --stay");
+    }
+    sys::outln!("  export {DIRECTORY_VARIABLE}={}", lab.dir().display());
+    sys::outln!("  {relevo} lab web           # the web UI; user hacluster, password hapass");
+    sys::outln!("  {relevo} lab shell nodo1   # a shell on a node");
+    sys::outln!("  {relevo} lab down          # removes the lab");
+    sys::outln!("To build your own, follow docs/getting-started.md.\n");
 }
 
 fn take_down_when_interrupted(lab: Lab, signals: sys::SignalFd) {
@@ -147,31 +132,69 @@ fn take_down_when_interrupted(lab: Lab, signals: sys::SignalFd) {
 }
 
 impl Tour<'_> {
+    /// Returns whether the tour can continue.
+    fn check_tutorial(&mut self) -> bool {
+        self.screen.overview("\n=== Checking the pcs tutorial (--verbose shows every command) ===");
+        for section in tutorial::sections() {
+            if !self.section(&section) {
+                return false;
+            }
+            self.screen.overview(&format!("  ✓ {}", section.title));
+        }
+        true
+    }
+
+    /// Returns whether all steps were run.
+    fn demonstrate(&mut self) -> bool {
+        for section in demonstration::sections() {
+            self.screen.overview(&format!("\n=== {} ===", section.title));
+            if !self.section(&section) {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns whether the tour can continue.
+    fn section(&mut self, section: &Section) -> bool {
+        self.screen.transcript(&format!("\n=== {} ===\n", section.title));
+        let stack = if self.lab.plan().stack == Stack::Upstream { On::Upstream } else { On::Ours };
+        for step in section.steps.iter().filter(|step| step.on == On::Both || step.on == stack) {
+            if !self.step(step) && step.essential {
+                return false;
+            }
+        }
+        true
+    }
+
     /// Runs a step and returns whether its check passed.
     fn step(&mut self, step: &Step) -> bool {
         let (prompt, command) = match step.action {
             Action::Run(host, line) | Action::Type(host, line, _) => (format!("{host}:~# "), line.to_owned()),
             Action::Lab(words) => ("$ relevo lab ".to_owned(), words.join(" ")),
         };
-        sys::outln!("{prompt}{command}");
-        let watch = step.measured.and_then(|_| {
-            self.lab
-                .watch(&WatchOptions { seconds: WATCH_SECONDS, interval_ms: 1, ..WatchOptions::default() })
-                .ok()
-        });
-        if watch.is_some() {
-            // Let the watch see the address before it goes away.
-            std::thread::sleep(WATCH_TAIL);
+        self.screen.transcript(&format!("{prompt}{command}"));
+        if step.excerpt.is_some() {
+            self.screen.overview(&format!("{prompt}{command}"));
         }
+
+        let client = step.measured.and_then(|(_, protocol)| Client::start(self.lab, protocol).ok());
         let (outcome, verdict) = self.act_until_checked(step);
-        let report = watch.and_then(|watch| {
-            std::thread::sleep(WATCH_TAIL);
-            watch.finish().ok()
-        });
-        show(&outcome);
-        let passed = verdict.is_ok();
-        self.judge(&command, step, report, verdict);
-        passed
+        let downtime = client.and_then(|client| client.finish().ok());
+        if let (Some((name, _)), Some(downtime)) = (step.measured, downtime) {
+            self.blackouts.push((name, downtime));
+        }
+
+        self.transcribe(&outcome);
+        if let Err(reason) = verdict {
+            self.screen.reveal();
+            self.screen.transcript(&format!("  ✗ {}: {reason}\n", step.check.describe()));
+            self.failed.push(format!("{command}: {reason}"));
+            return false;
+        }
+        self.passed += 1;
+        self.show_success(step, &outcome, downtime);
+        true
     }
 
     fn act_until_checked(&self, step: &Step) -> (Outcome, std::result::Result<(), String>) {
@@ -213,35 +236,41 @@ impl Tour<'_> {
         }
     }
 
-    fn judge(
-        &mut self,
-        command: &str,
-        step: &Step,
-        report: Option<WatchReport>,
-        verdict: std::result::Result<(), String>,
-    ) {
-        let blackout =
-            report.as_ref().map(|r| format!(" · blackout {:.1} ms", r.longest_gap_us() as f64 / 1000.0));
-        match verdict {
-            Ok(()) => {
-                self.passed += 1;
-                sys::outln!("  ✓ {}{}\n", step.check.describe(), blackout.unwrap_or_default());
-            }
-            Err(reason) => {
-                sys::outln!("  ✗ {}: {reason}\n", step.check.describe());
-                self.failed.push(format!("{command}: {reason}"));
-            }
+    fn transcribe(&mut self, outcome: &Outcome) {
+        let lines: Vec<&str> = outcome.text.lines().collect();
+        for line in lines.iter().take(SHOWN_LINES) {
+            self.screen.transcript(line);
         }
-        if let (Some(name), Some(report)) = (step.measured, report) {
-            self.blackouts.push((name, report));
+        if lines.len() > SHOWN_LINES {
+            self.screen.transcript(&format!("… {} more lines", lines.len() - SHOWN_LINES));
+        }
+        if outcome.status != 0 {
+            self.screen.transcript(&format!("[exit status {}]", outcome.status));
         }
     }
 
-    fn summary(&self, took: Duration) -> i32 {
-        sys::outln!("=== Summary ===\n");
-        for (name, report) in &self.blackouts {
-            sys::outln!("  {name:<44} blackout {:>9.1} ms", report.longest_gap_us() as f64 / 1000.0);
+    fn show_success(&mut self, step: &Step, outcome: &Outcome, downtime: Option<Duration>) {
+        let blackout = downtime.map(|time| format!(" · blackout {:.1} ms", time.as_secs_f64() * 1000.0));
+        self.screen.transcript(&format!("  ✓ {}{}\n", step.check.describe(), blackout.unwrap_or_default()));
+
+        let Some(excerpt) = step.excerpt else { return };
+        for line in excerpt.of(&outcome.text) {
+            self.screen.overview(line);
         }
+        if let Some(downtime) = downtime {
+            self.screen
+                .overview(&format!("  ✓ the client's requests failed for {:.2} s", downtime.as_secs_f64()));
+        }
+    }
+
+    fn print_downtimes(&self) {
+        sys::outln!("\n=== Summary ===");
+        for (name, downtime) in &self.blackouts {
+            sys::outln!("  {name:<44} blackout {:>9.1} ms", downtime.as_secs_f64() * 1000.0);
+        }
+    }
+
+    fn print_result(&self, took: Duration) {
         sys::outln!(
             "  {} checks passed, {} failed, in {:.1} s",
             self.passed,
@@ -251,20 +280,6 @@ impl Tour<'_> {
         for failure in &self.failed {
             sys::outln!("  ✗ {failure}");
         }
-        i32::from(!self.failed.is_empty())
-    }
-}
-
-fn show(outcome: &Outcome) {
-    let lines: Vec<&str> = outcome.text.lines().collect();
-    for line in lines.iter().take(SHOWN_LINES) {
-        sys::outln!("{line}");
-    }
-    if lines.len() > SHOWN_LINES {
-        sys::outln!("… {} more lines", lines.len() - SHOWN_LINES);
-    }
-    if outcome.status != 0 {
-        sys::outln!("[exit status {}]", outcome.status);
     }
 }
 

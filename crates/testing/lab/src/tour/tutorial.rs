@@ -1,7 +1,8 @@
-//! The steps of the tour.
+//! The classic tutorial: a pair with a virtual IP, built with pcs. It runs on upstream too.
 
-use super::{Action, Check, Item, On, Step};
-use std::time::Duration;
+use super::check::Check;
+use super::step::{Action, On, Section, Step, essential, moved, only, run, step, typed, until};
+use super::terminal::Typing;
 
 const CONFIGURATION: &str = "\
 totem {
@@ -44,68 +45,33 @@ const CONSTRAINT: &str = "location-CLUSTER_IP-nodo1.example.com-INFINITY";
 /// Ctrl-C.
 const INTERRUPT: &str = "\x03";
 
-const fn step(action: Action, check: Check) -> Step {
-    Step { action, check, wait_timeout: Duration::ZERO, measured: None, on: On::Both, essential: false }
-}
-
-const fn run(host: &'static str, line: &'static str, check: Check) -> Item {
-    Item::Step(step(Action::Run(host, line), check))
-}
-
-const fn typed(
-    host: &'static str,
-    line: &'static str,
-    typing: &'static [super::Typing],
-    check: Check,
-) -> Item {
-    Item::Step(step(Action::Type(host, line, typing), check))
-}
-
-/// A step whose check may take some time to become true.
-const fn until(host: &'static str, line: &'static str, seconds: u64, check: Check) -> Item {
-    let wait_timeout = Duration::from_secs(seconds);
-    Item::Step(Step { wait_timeout, ..step(Action::Run(host, line), check) })
-}
-
-/// A step that moves the virtual IP and measures its downtime.
-const fn moved(name: &'static str, action: Action, check: Check) -> Item {
-    let wait_timeout = Duration::from_secs(60);
-    Item::Step(Step { wait_timeout, measured: Some(name), ..step(action, check) })
-}
-
-/// A step that later steps depend on.
-const fn essential(item: Item) -> Item {
-    match item {
-        Item::Step(step) => Item::Step(Step { essential: true, ..step }),
-        title => title,
-    }
-}
-
-const fn only(on: On, item: Item) -> Item {
-    match item {
-        Item::Step(step) => Item::Step(Step { on, ..step }),
-        title => title,
-    }
-}
-
-/// All steps in order.
-pub(super) fn steps() -> Vec<Item> {
-    let mut all = preparation();
-    all.extend(cluster());
-    all.extend(resource());
-    all.extend(failover());
-    all.extend(faults());
-    all
-}
-
-fn preparation() -> Vec<Item> {
-    const PASSWORD: &[super::Typing] = &[("assword:", "hapass\n"), ("assword:", "hapass\n")];
+pub(super) fn sections() -> Vec<Section> {
     vec![
-        Item::Title("The scenario"),
-        Item::Step(step(Action::Lab(&["dns", "on"]), Check::Succeeds)),
+        Section { title: "The scenario", steps: scenario() },
+        Section {
+            title: "1. Installing and configuring the cluster",
+            steps: [preparation(), cluster()].concat(),
+        },
+        Section { title: "2. Configuring Pacemaker", steps: resource() },
+        Section { title: "3. Checking that it works", steps: failover() },
+        Section { title: "4. The web UI", steps: web_ui() },
+        Section { title: "5. A power cut", steps: power_cut() },
+        Section { title: "6. A power cut with fencing enabled", steps: fencing() },
+        Section { title: "7. Cleaning up", steps: cleanup() },
+    ]
+}
+
+fn scenario() -> Vec<Step> {
+    vec![
+        step(Action::Lab(&["dns", "on"]), Check::Succeeds),
         run("host", "getent hosts www.example.com", Check::Says(&["172.31.0.100"])),
         run("host", "getent hosts nodo2.example.com", Check::Says(&["172.31.0.12"])),
-        Item::Title("1. Installing and configuring the cluster"),
+    ]
+}
+
+fn preparation() -> Vec<Step> {
+    const PASSWORD: &[Typing] = &[("assword:", "hapass\n"), ("assword:", "hapass\n")];
+    vec![
         typed("nodo1", "passwd hacluster", PASSWORD, Check::Succeeds),
         typed("nodo2", "passwd hacluster", PASSWORD, Check::Succeeds),
         until("nodo1", "systemctl --type=service", 30, Check::Says(&["pcsd.service", "running"])),
@@ -133,7 +99,7 @@ fn preparation() -> Vec<Item> {
     ]
 }
 
-fn cluster() -> Vec<Item> {
+fn cluster() -> Vec<Step> {
     vec![
         essential(run("nodo1", "pcs cluster start --all", Check::Active(&["corosync", "pacemaker"]))),
         run("nodo1", "pcs cluster enable --all", Check::Succeeds),
@@ -169,9 +135,8 @@ fn cluster() -> Vec<Item> {
     ]
 }
 
-fn resource() -> Vec<Item> {
+fn resource() -> Vec<Step> {
     vec![
-        Item::Title("2. Configuring Pacemaker"),
         run("nodo1", "pcs property set stonith-enabled=false", Check::Succeeds),
         run("nodo1", "pcs property set no-quorum-policy=ignore", Check::Succeeds),
         run("nodo1", "pcs resource op defaults update timeout=20s", Check::Succeeds),
@@ -215,9 +180,8 @@ fn resource() -> Vec<Item> {
     ]
 }
 
-fn failover() -> Vec<Item> {
+fn failover() -> Vec<Step> {
     vec![
-        Item::Title("3. Checking that it works"),
         run("host", "getent hosts www.example.com", Check::Says(&["172.31.0.100"])),
         until("nodo2", "crm_mon --one-shot", 15, Check::Says(&[ONLINE, ON_NODE_1])),
         run("host", "ping -c 2 -i 0.2 www.example.com", Check::MacOf("nodo1")),
@@ -256,7 +220,11 @@ fn failover() -> Vec<Item> {
         run("nodo2", "pcs node unstandby", Check::Succeeds),
         until("nodo2", "crm_mon --one-shot", 30, Check::Says(&[ONLINE, ON_NODE_1])),
         run("nodo1", "cibadmin -Q --xpath \"//primitive[@id='CLUSTER_IP']\"", Check::Says(&["172.31.0.100"])),
-        Item::Title("4. The web UI"),
+    ]
+}
+
+fn web_ui() -> Vec<Step> {
+    vec![
         only(
             On::Ours,
             run("host", "curl -skL https://172.31.0.100:2224/manage", Check::Says(&["action=\"/login\""])),
@@ -268,14 +236,17 @@ fn failover() -> Vec<Item> {
     ]
 }
 
-fn faults() -> Vec<Item> {
+fn power_cut() -> Vec<Step> {
     vec![
-        Item::Title("5. A power cut"),
         moved("power cut of the active node", Action::Lab(&["kill", "nodo1"]), Check::HeldBy("nodo2")),
         until("nodo2", "crm_mon --one-shot", 30, Check::Says(&["OFFLINE: [ nodo1.example.com ]", ON_NODE_2])),
-        Item::Step(step(Action::Lab(&["boot", "nodo1"]), Check::Succeeds)),
+        step(Action::Lab(&["boot", "nodo1"]), Check::Succeeds),
         until("nodo2", "crm_mon --one-shot", 60, Check::Says(&[ONLINE, ON_NODE_2])),
-        Item::Title("6. A power cut with fencing enabled"),
+    ]
+}
+
+fn fencing() -> Vec<Step> {
+    vec![
         run("nodo1", "pcs stonith create power fence_lab", Check::Succeeds),
         run("nodo1", "pcs property set stonith-enabled=true", Check::Succeeds),
         until("nodo1", "pcs stonith status", 30, Check::Says(&["power", "Started"])),
@@ -288,10 +259,14 @@ fn faults() -> Vec<Item> {
         ),
         until("nodo1", "crm_mon --one-shot", 60, Check::Says(&[ONLINE, ON_NODE_1])),
         until("nodo2", "systemctl is-active pcsd", 60, Check::Says(&["active"])),
-        Item::Title("7. Cleaning up"),
+    ]
+}
+
+fn cleanup() -> Vec<Step> {
+    vec![
         until("nodo2", "pcs cluster stop --all", 60, Check::HeldByNobody),
         run("nodo2", "pcs cluster destroy --all", Check::Succeeds),
         run("nodo1", "test ! -e /etc/corosync/corosync.conf", Check::Succeeds),
-        Item::Step(step(Action::Lab(&["dns", "off"]), Check::Succeeds)),
+        step(Action::Lab(&["dns", "off"]), Check::Succeeds),
     ]
 }
