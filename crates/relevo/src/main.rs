@@ -2,12 +2,15 @@
 
 mod complete;
 mod daemons;
+mod help;
 mod manager;
 mod remoted;
 
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
+
+use help::{own_commands, usage};
 
 /// An entry point: takes the arguments and returns an exit status.
 type Entry = fn(Vec<OsString>) -> i32;
@@ -42,7 +45,7 @@ const WORDS: &[(&str, Entry)] = &[
     (pacemakerd::holder::COMMAND, pacemakerd::holder::main),
     ("complete", complete::main),
     ("capabilities", pcs::capabilities::main),
-    ("help", help),
+    ("help", help::main),
 ];
 
 /// Agents are subcommands too; as programs they are installed in the agent directories.
@@ -158,38 +161,6 @@ fn is_known(word: &str) -> bool {
     find(word).is_some() || cli::find(word).is_some()
 }
 
-/// The user-facing subcommands, with their descriptions.
-fn own_commands() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let others = [("lab", "Run a test cluster on this machine"), ("help", "Show the help of a command")];
-    cli::COMMANDS.iter().map(|command| (command.name, command.about)).chain(others)
-}
-
-fn help(words: Vec<OsString>) -> i32 {
-    let name = words.first().map_or("help".into(), |word| word.to_string_lossy());
-    match (cli::find(&name), &*name) {
-        (Some(command), _) => sys::out!("{}", command.help()),
-        (None, "help" | "--help" | "-h") => sys::out!("{}", usage()),
-        (None, "lab") => return lab::main(vec!["--help".into()]),
-        (None, _) => {
-            sys::errln!("relevo help: '{name}' is not one of Relevo's own commands (relevo help lists them)");
-            return USAGE.into();
-        }
-    }
-    0
-}
-
 fn status(code: i32) -> u8 {
     u8::try_from(code).unwrap_or(1)
-}
-
-fn usage() -> String {
-    let names: Vec<&str> = names().collect();
-    let commands: Vec<String> = own_commands().map(|(word, about)| format!("  {word:15}{about}")).collect();
-    let programs: Vec<String> = names.chunks(4).map(|line| line.join(" ")).collect();
-    format!(
-        "Usage: relevo PROGRAM [ARGUMENTS…]   (or run it through a link with the program's \
-         name)\n\nTry it: relevo lab tour\n\nCommands:\n{}\n\nPrograms: {}\n",
-        commands.join("\n"),
-        programs.join("\n  ")
-    )
 }

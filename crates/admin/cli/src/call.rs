@@ -207,7 +207,7 @@ mod tests {
 
     #[test]
     fn no_two_options_of_a_command_share_a_name() {
-        for command in crate::COMMANDS {
+        for command in crate::commands() {
             let options = options_of(command.forms);
             for option in &options {
                 let alike = options.iter().filter(|other| other.long == option.long);

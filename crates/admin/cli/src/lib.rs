@@ -9,6 +9,7 @@ mod events;
 mod incidents;
 mod maintenance;
 mod metrics_token;
+mod no_cluster;
 mod notify;
 mod operation;
 mod protect;
@@ -24,32 +25,23 @@ use base::ExitCode;
 use call::{Call, Parsed, UsageError};
 pub use definition::Command;
 
-/// The commands, in the order of `relevo help`.
-pub const COMMANDS: &[Command] = &[
-    cluster_status::COMMAND,
-    events::COMMAND,
-    incidents::COMMAND,
-    notify::COMMAND,
-    what_if::WHY,
-    what_if::WHAT_IF,
-    what_if::FAILOVER_TIME,
-    doctor::COMMAND,
-    vip::COMMAND,
-    protect::COMMAND,
-    maintenance::DRAIN,
-    maintenance::ROLLING,
-    declared::EXPORT,
-    declared::APPLY,
-    warnings::COMMAND,
-    metrics_token::COMMAND,
-    replay::COMMAND,
+/// The commands of each task, in the order of `relevo help`.
+pub const COMMANDS: &[(&str, &[Command])] = &[
+    ("Set up", &[vip::COMMAND, protect::COMMAND, notify::COMMAND, metrics_token::COMMAND]),
+    ("Watch", &[cluster_status::COMMAND, incidents::COMMAND, events::COMMAND, warnings::COMMAND]),
+    ("Diagnose", &[doctor::COMMAND, what_if::WHY, what_if::WHAT_IF, what_if::FAILOVER_TIME, replay::COMMAND]),
+    ("Maintain", &[maintenance::DRAIN, maintenance::ROLLING, declared::EXPORT, declared::APPLY]),
 ];
 
 /// The exit status of a command, or what is wrong with its command line.
 type Exit = Result<ExitCode, UsageError>;
 
+pub fn commands() -> impl Iterator<Item = &'static Command> {
+    COMMANDS.iter().flat_map(|(_, commands)| *commands)
+}
+
 pub fn find(name: &str) -> Option<&'static Command> {
-    COMMANDS.iter().find(|command| command.name == name)
+    commands().find(|command| command.name == name)
 }
 
 /// Runs a command and returns its exit status. `programs` are the names under which a cluster node has this program.
@@ -61,7 +53,13 @@ pub fn run(command: &Command, arguments: Vec<OsString>, programs: Vec<&'static s
         }
         Parsed::Run(form, mut call) => {
             call.programs = programs;
-            (form.run)(&call)
+            let status = (form.run)(&call)?;
+            if !call.is_json()
+                && let Some(advice) = no_cluster::advice(command, form, status)
+            {
+                err(advice);
+            }
+            Ok(status)
         }
     });
 

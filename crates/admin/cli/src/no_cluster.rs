@@ -1,0 +1,39 @@
+//! The next step after a command has failed on a host without a running cluster.
+
+use admin::Paths;
+use base::ExitCode;
+use pacemaker_client::{Cib, Error, Place};
+
+use crate::definition::{Command, Form};
+
+const CREATE: &str = "\
+This host is in no cluster. To create one: relevo vip add ADDRESS --nodes A,B
+To try Relevo on this machine alone: relevo lab tour";
+
+const START: &str = "The cluster is not running on this node. To start it: pcs cluster start";
+
+pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option<&'static str> {
+    let needs_cluster = match command.name {
+        "vip" => !matches!(form.keywords().as_slice(), ["add" | "import"]),
+        "protect" | "drain" | "rolling" | "export" | "apply" | "events" | "incidents" => true,
+        _ => status == ExitCode::DISCONNECT,
+    };
+    if status == ExitCode::OK || !needs_cluster || !is_stopped() {
+        return None;
+    }
+
+    let paths = Paths::default();
+    if paths.corosync_conf.exists() {
+        // The other commands give their own advice, and a procedure may have stopped the node on purpose.
+        return matches!(command.name, "status" | "vip" | "export" | "apply" | "notify" | "warnings")
+            .then_some(START);
+    }
+
+    let is_remote_node = paths.pacemaker_authkey.exists();
+    (!is_remote_node).then_some(CREATE)
+}
+
+fn is_stopped() -> bool {
+    matches!(Place::chosen(None), Ok(Place::Live))
+        && matches!(Cib::open("relevo", &Place::Live), Err(Error::NotConnected))
+}
