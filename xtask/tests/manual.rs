@@ -64,25 +64,26 @@ fn every_relative_link_leads_somewhere() {
     assert!(broken.is_empty(), "{broken:#?}");
 }
 
-#[test]
-fn every_page_is_in_the_table_of_contents() {
-    let (docs, summary) = (root().join("docs"), root().join("docs/SUMMARY.md"));
-    let listed: Vec<PathBuf> = links_and_anchors(&summary).0.iter().map(|link| docs.join(link)).collect();
-    let mut missing = markdown_in(&docs, true);
-    missing.retain(|page| *page != summary && !listed.contains(page));
-    assert!(missing.is_empty(), "{missing:#?}");
+/// Asserts that `index` links to all `pages`.
+fn assert_lists(index: &Path, mut pages: Vec<PathBuf>) {
+    let (links, _) = links_and_anchors(index);
+    let listed: Vec<PathBuf> = links.iter().map(|link| index.with_file_name(link)).collect();
+    pages.retain(|page| page != index && !listed.contains(page));
+    assert!(pages.is_empty(), "{} lacks {pages:#?}", index.display());
 }
 
 #[test]
-fn every_guide_and_reference_page_is_in_the_index() {
+fn every_page_for_users_is_in_the_table_of_contents() {
     let docs = root().join("docs");
-    let (links, _) = links_and_anchors(&docs.join("README.md"));
-    let listed: Vec<PathBuf> = links.iter().map(|link| docs.join(link)).collect();
+    let mut pages = markdown_in(&docs, true);
+    pages.retain(|page| !page.starts_with(docs.join("internals")));
+    assert_lists(&docs.join("SUMMARY.md"), pages);
+}
 
-    let mut missing = markdown_in(&docs.join("how-to"), true);
-    missing.extend(markdown_in(&docs.join("reference"), true));
-    missing.retain(|page| !listed.contains(page));
-    assert!(missing.is_empty(), "{missing:#?}");
+#[test]
+fn the_internals_have_their_own_index() {
+    let internals = root().join("docs/internals");
+    assert_lists(&internals.join("README.md"), markdown_in(&internals, false));
 }
 
 #[test]

@@ -18,7 +18,10 @@ const PROMPTS: [(&str, Option<&str>); 5] = [
     ("$ ", None),
 ];
 /// Commands that change nothing. A reader types slower than this test, so they are repeated until the cluster has caught up.
-const QUERIES: [&str; 11] = [
+const QUERIES: [&str; 14] = [
+    "relevo status",
+    "relevo incidents",
+    "systemctl status",
     "crm status",
     "crm history",
     "pcs status",
@@ -32,6 +35,7 @@ const QUERIES: [&str; 11] = [
     "curl ",
 ];
 
+#[derive(Debug, PartialEq)]
 struct Step<'a> {
     host: Option<&'a str>,
     command: &'a str,
@@ -105,9 +109,32 @@ fn getting_started() {
 }
 
 #[test]
-fn primeros_pasos() {
-    let Some(c) = fresh_nodes("spanish") else { return };
-    play(&c, "spanish", &steps(&page("primeros-pasos.md")));
+fn pcs_tutorial() {
+    let Some(c) = fresh_nodes("pcs-tutorial") else { return };
+    play(&c, "pcs-tutorial", &steps(&page("pcs-tutorial.md")));
+}
+
+#[test]
+fn the_spanish_pages_have_the_same_steps() {
+    assert_eq!(steps(&page("primeros-pasos.md")), steps(&page("getting-started.md")));
+    assert_eq!(steps(&page("tutorial-de-pcs.md")), steps(&page("pcs-tutorial.md")));
+}
+
+#[test]
+fn a_command_without_a_cluster_names_the_next_step() {
+    let Some(c) = machines("no-cluster", 1) else { return };
+    for (command, status) in [("status", 102), ("vip", 1), ("notify", 102), ("drain nodo1", 1), ("export", 1)]
+    {
+        let answer = c.run("nodo1", &format!("relevo {command}"));
+        assert!(answer.0 == status && answer.1.contains("relevo vip add"), "{command}: {answer:?}");
+    }
+    assert_eq!(c.run("nodo1", "relevo status --check").1.lines().count(), 1);
+
+    c.ok("nodo1", "touch /etc/corosync/corosync.conf");
+    for command in ["relevo status", "relevo vip"] {
+        let (_, text) = c.run("nodo1", command);
+        assert!(text.contains("pcs cluster start") && !text.contains("vip add"), "{command}: {text}");
+    }
 }
 
 #[test]
@@ -116,7 +143,7 @@ fn web_server() {
         return;
     }
     let Some(c) = fresh_nodes("web-server") else { return };
-    let start = page("getting-started.md");
+    let start = page("pcs-tutorial.md");
     play(&c, "web-server", &steps(start.split_once("\n## 5. ").unwrap().0));
     play(&c, "web-server", &steps(&page("how-to/web-server.md")));
 }
@@ -125,7 +152,7 @@ fn web_server() {
 fn remote_nodes() {
     let Some(c) = crate::common::cluster_with_remotes("remote-nodes", 1) else { return };
     c.until("pcsd listens", |c| c.run("remote1", "curl -sk https://localhost:2224/healthz").0 == 0);
-    // The virtual IP and the fence device of Getting started.
+    // The virtual IP and the fence device of the pcs tutorial.
     c.ok(
         "nodo1",
         "pcs resource delete CLUSTER_IP && pcs resource create vip IPaddr2 ip=172.31.0.100 cidr_netmask=16",

@@ -10,7 +10,7 @@ from .timeouts import PROTECT_S
 
 
 def unfenced_cluster(bed: Bed, nodes: Sequence[Guest]) -> sbd.Protected:
-    """A running cluster with one resource, as Getting started leaves it."""
+    """A running cluster with one resource, as the pcs tutorial leaves it."""
     bed.note("set up")
     cluster.set_up(nodes)
     cluster.start(nodes)

@@ -1,4 +1,4 @@
-//! Generates `docs/reference/capabilities.md`, the table of supported pcs capabilities, for `relevo capabilities`.
+//! `relevo capabilities`: the table of supported pcs capabilities.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -11,11 +11,11 @@ const NOTES: &[(&str, &str)] = &[
     ("cluster.create.transport.knet", "without sctp, and without compression by lzma and lzo2"),
     ("corosync.qdevice", "with the package corosync-qnetd"),
     ("corosync.quorum.device", "with the package corosync-qdevice"),
-    ("node.guest", "with the package pacemaker-remote: [Remote nodes](../how-to/remote-nodes.md)"),
-    ("node.remote", "with the package pacemaker-remote: [Remote nodes](../how-to/remote-nodes.md)"),
-    ("pcmk.resource.bundle", "with podman or docker: [Bundles](../how-to/bundles.md)"),
+    ("node.guest", "with the package pacemaker-remote; see docs/how-to/remote-nodes.md"),
+    ("node.remote", "with the package pacemaker-remote; see docs/how-to/remote-nodes.md"),
+    ("pcmk.resource.bundle", "with podman or docker; see docs/how-to/bundles.md"),
     ("pcs.automatic-pcs-configs-sync", "sent to all nodes with each change instead"),
-    ("sbd", "with the package sbd: [SBD](../how-to/sbd.md)"),
+    ("sbd", "with the package sbd; see docs/how-to/sbd.md"),
 ];
 
 fn note(name: &str) -> &'static str {
@@ -73,16 +73,6 @@ pub fn main(_: Vec<std::ffi::OsString>) -> i32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_manual_page_is_up_to_date() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/capabilities.md");
-        let written = std::fs::read_to_string(path).unwrap_or_default();
-        assert!(
-            written == page(),
-            "make it anew: cargo run -p relevo -- capabilities >docs/reference/capabilities.md"
-        );
-    }
 
     #[test]
     fn a_missing_capability_has_advice() {

@@ -1,7 +1,7 @@
 //! Replays recorded calls of pcs 0.12 and compares output, exit status and resulting files. Skipped with a notice if the
 //! recordings are missing.
 //!
-//! `suite-accepted.txt` lists the calls that differ, under the reason given in `docs/reference/differences.md` or as
+//! `suite-accepted.txt` lists the calls that differ, under the reason given in the lists of differences or as
 //! missing. A listed call that matches its recording is a failure too.
 
 pub mod advice;
@@ -18,7 +18,10 @@ use serde_json::Value;
 use machine::Machine;
 
 const ACCEPTED: &str = include_str!("suite-accepted.txt");
-const DIFFERENCES: &str = include_str!("../../../../docs/reference/differences.md");
+const DIFFERENCES: &str = concat!(
+    include_str!("../../../../docs/reference/differences.md"),
+    include_str!("../../../../docs/internals/minor-differences.md")
+);
 /// The heading of calls that are not implemented yet.
 const MISSING: &str = "missing";
 
@@ -67,7 +70,7 @@ fn every_difference_has_its_reason() {
     let headings: BTreeSet<&str> = accepted().into_values().collect();
     for heading in headings.into_iter().filter(|heading| *heading != MISSING) {
         let row = format!("| {heading} |");
-        assert!(DIFFERENCES.contains(&row), "docs/reference/differences.md has no row '{row}'");
+        assert!(DIFFERENCES.contains(&row), "the lists of differences have no row '{row}'");
     }
 }
 
