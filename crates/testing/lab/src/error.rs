@@ -7,7 +7,10 @@ use std::path::PathBuf;
 pub enum Error {
     #[error("no lab is up; start one with: relevo lab up")]
     NotUp,
-    #[error("a lab is already up in {}; destroy it first with: relevo lab down", .0.display())]
+    #[error(
+        "a lab is already up in {dir}; destroy it first with: RELEVO_LAB_DIR={dir} relevo lab down",
+        dir = .0.display()
+    )]
     AlreadyUp(PathBuf),
     #[error("unknown host {name}; the hosts are: {known}")]
     UnknownHost { name: String, known: String },
