@@ -3,6 +3,12 @@
 //! Everything here is a thin, safe wrapper for one kernel facility, with no policy and no logging. Errors are [`Errno`],
 //! which converts to `std::io::Error` with `into()`.
 
+#[cfg(not(target_pointer_width = "64"))]
+compile_error!(
+    "Relevo needs a 64-bit system: it shares memory with libqb clients such as sbd, whose semaphores and rings have \
+     another layout on 32-bit systems. Use a 64-bit operating system, such as x86-64 or arm64."
+);
+
 pub mod accounts;
 pub mod arguments;
 pub mod background;
