@@ -4,8 +4,8 @@ use cib_model::find::section;
 use cib_model::id;
 use xml::{Document, Element, NodeId};
 
-use crate::report::{Common, common};
-use crate::{Env, Error, Report, Reports, reports};
+use crate::report::{Common, common, quoted_list};
+use crate::{Env, Error, Report, reports};
 
 reports! {
     pub enum AclReport {
@@ -87,6 +87,8 @@ pub struct Assignment {
     pub name: String,
 }
 
+const ACCESS_LEVELS: &[&str] = &["deny", "read", "write"];
+
 /// The scopes of permissions, each with the attribute that stores its value.
 pub const SCOPES: &[(&str, &str)] = &[("id", "reference"), ("xpath", "xpath")];
 
@@ -119,17 +121,36 @@ fn find(doc: &Document, kinds: &[Kind], id: &str) -> Result<NodeId, Report> {
     })
 }
 
-fn check(doc: &Document, permissions: &[Permission], found: &mut Reports) {
-    for Permission { access, scope, value } in permissions {
-        let (access, scope) = (access.to_lowercase(), scope.to_lowercase());
-        if !matches!(access.as_str(), "deny" | "read" | "write") {
-            found.push(common::invalid_value("permission", &access, "'deny', 'read', 'write'"));
+/// A valid permission, in the terms of the CIB.
+struct Grant<'a> {
+    kind: String,
+    /// The XML attribute that selects what the permission applies to, and its value.
+    selector: (&'static str, &'a str),
+}
+
+impl Permission {
+    fn to_grant(&self, doc: &Document) -> Result<Grant<'_>, Vec<Report>> {
+        let kind = self.access.to_lowercase();
+        let bad_kind = (!ACCESS_LEVELS.contains(&kind.as_str()))
+            .then(|| common::invalid_value("permission", &kind, &quoted_list(ACCESS_LEVELS)));
+
+        match (bad_kind, self.selector(doc)) {
+            (None, Ok(selector)) => Ok(Grant { kind, selector }),
+            (bad_kind, selector) => Err(bad_kind.into_iter().chain(selector.err()).collect()),
         }
-        if !SCOPES.iter().any(|(known, _)| *known == scope) {
-            found.push(common::invalid_value("scope type", &scope, "'id', 'xpath'"));
-        }
-        if scope == "id" && !id::exists(doc, value) {
-            found.push(Report::new(Common::IdNotFound { id: value.clone(), expected_types: "id".into() }));
+    }
+
+    fn selector(&self, doc: &Document) -> Result<(&'static str, &str), Report> {
+        let scope = self.scope.to_lowercase();
+        match SCOPES.iter().find(|(word, _)| *word == scope) {
+            Some(("id", _)) if !id::exists(doc, &self.value) => {
+                Err(Report::new(Common::IdNotFound { id: self.value.clone(), expected_types: scope }))
+            }
+            Some((_, attribute)) => Ok((attribute, &self.value)),
+            None => {
+                let words = quoted_list(SCOPES.iter().map(|(word, _)| word));
+                Err(common::invalid_value("scope type", &scope, &words))
+            }
         }
     }
 }
@@ -139,18 +160,34 @@ fn append(doc: &mut Document, kind: Kind, id: &str) -> NodeId {
     doc.append_with(acls, kind.element(), &[("id", id)])
 }
 
-fn append_permissions(doc: &mut Document, role: NodeId, role_id: &str, permissions: &[Permission]) {
-    for Permission { access, scope, value } in permissions {
-        let access = access.to_lowercase();
-        let id = id::unique(doc, &format!("{role_id}-{access}"));
-        let known = SCOPES.iter().find(|(known, _)| known.eq_ignore_ascii_case(scope));
-        let attribute = known.map_or("xpath", |(_, attribute)| *attribute);
-        doc.append_with(
-            role,
-            Kind::Permission.element(),
-            &[("id", &id), ("kind", &access), (attribute, value)],
-        );
+/// Stores permissions in the `existing` role, or else in a new one, and returns the role.
+fn store_role(
+    doc: &mut Document,
+    existing: Option<NodeId>,
+    role_id: &str,
+    permissions: &[Permission],
+) -> Result<NodeId, Error> {
+    let mut errors = match existing {
+        Some(_) => Vec::new(),
+        None => common::invalid_new_id(doc, Kind::Role.description(), role_id),
+    };
+    let mut grants = Vec::new();
+    for permission in permissions {
+        match permission.to_grant(doc) {
+            Ok(grant) => grants.push(grant),
+            Err(reports) => errors.extend(reports),
+        }
     }
+    if !errors.is_empty() {
+        return Err(Error::Invalid(errors));
+    }
+
+    let role = existing.unwrap_or_else(|| append(doc, Kind::Role, role_id));
+    for Grant { kind, selector } in grants {
+        let id = id::unique(doc, &format!("{role_id}-{kind}"));
+        doc.append_with(role, Kind::Permission.element(), &[("id", &id), ("kind", &kind), selector]);
+    }
+    Ok(role)
 }
 
 /// Switches the enforcement of ACLs on or off.
@@ -159,35 +196,20 @@ pub fn set_enabled(env: &mut Env<'_>, enabled: bool) -> Result<(), Error> {
 }
 
 pub fn create_role(env: &mut Env<'_>, new: &NewRole) -> Result<(), Error> {
-    env.change(|env, doc| {
-        let mut found = Reports(common::invalid_new_id(doc, Kind::Role.description(), &new.id));
-        check(doc, &new.permissions, &mut found);
-        env.settle(found)?;
-        let role = append(doc, Kind::Role, &new.id);
+    env.change(|_, doc| {
+        let role = store_role(doc, None, &new.id, &new.permissions)?;
         if let Some(description) = new.description.as_deref().filter(|text| !text.is_empty()) {
             doc.set_attr(role, "description", description);
         }
-        append_permissions(doc, role, &new.id, &new.permissions);
         Ok(())
     })
 }
 
 /// Adds permissions to a role, which is created if it does not exist.
 pub fn add_permissions(env: &mut Env<'_>, role_id: &str, permissions: &[Permission]) -> Result<(), Error> {
-    env.change(|env, doc| {
-        let role = lookup(doc, Kind::Role, role_id);
-        let mut found = Reports::default();
-        if role.is_none() {
-            if id::exists(doc, role_id) {
-                return Err(Error::Failed(common::id_not_found(doc, Kind::Role.description(), role_id)));
-            }
-            found.extend(common::invalid_id(Kind::Role.description(), role_id));
-        }
-        check(doc, permissions, &mut found);
-        env.settle(found)?;
-        let role = role.unwrap_or_else(|| append(doc, Kind::Role, role_id));
-        append_permissions(doc, role, role_id, permissions);
-        Ok(())
+    env.change(|_, doc| {
+        let existing = id::exists(doc, role_id).then(|| find(doc, &[Kind::Role], role_id));
+        store_role(doc, existing.transpose().map_err(Error::Failed)?, role_id, permissions).map(drop)
     })
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A restore reads and checks the whole archive before it changes anything, and then replaces all files or none.
 
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -20,6 +20,8 @@ use crate::{Env, Error, Paths, Report, reports};
 
 /// The version of the archive format.
 const VERSION: u32 = 1;
+/// The member that states it.
+const VERSION_FILE: &str = "version.txt";
 /// The largest compressed archive that is read.
 const MAX_ARCHIVE_BYTES: u64 = 64 << 20;
 /// How long pcsd pauses its synchronization of settings, which would bring back the old ones.
@@ -59,37 +61,61 @@ reports! {
 }
 
 /// A file, or a directory of files, in the archive.
-struct Item {
-    name: &'static str,
-    path: PathBuf,
-    is_needed: bool,
-    mode: u32,
-    /// It belongs to `hacluster:haclient`.
-    is_pacemakers: bool,
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Member {
+    Cib,
+    CorosyncKey,
+    PacemakerKey,
+    CorosyncConf,
+    Uidgid,
+    PcsdSettings,
 }
 
-fn items(paths: &Paths) -> Vec<Item> {
-    let item = |name, path: PathBuf, is_needed, mode, is_pacemakers| Item {
-        name,
-        path,
-        is_needed,
-        mode,
-        is_pacemakers,
-    };
-    vec![
-        item("cib.xml", paths.cib_dir.join("cib.xml"), true, SECRET, true),
-        item("corosync_authkey", paths.corosync_authkey.clone(), false, 0o400, false),
-        item("pacemaker_authkey", paths.pacemaker_authkey.clone(), false, 0o440, true),
-        item("corosync.conf", paths.corosync_conf.clone(), true, PUBLIC, false),
-        item("uidgid.d", paths.uidgid_dir.clone(), false, PUBLIC, false),
-        item(
-            "pcs_settings.conf",
-            paths.known_hosts.with_file_name("pcs_settings.conf"),
-            false,
-            PUBLIC,
-            false,
-        ),
-    ]
+impl Member {
+    const ALL: [Member; 6] = [
+        Member::Cib,
+        Member::CorosyncKey,
+        Member::PacemakerKey,
+        Member::CorosyncConf,
+        Member::Uidgid,
+        Member::PcsdSettings,
+    ];
+    /// Without these, an archive does not describe a cluster.
+    const ESSENTIAL: [Member; 2] = [Member::Cib, Member::CorosyncConf];
+
+    fn name(self) -> &'static str {
+        match self {
+            Member::Cib => "cib.xml",
+            Member::CorosyncKey => "corosync_authkey",
+            Member::PacemakerKey => "pacemaker_authkey",
+            Member::CorosyncConf => "corosync.conf",
+            Member::Uidgid => "uidgid.d",
+            Member::PcsdSettings => "pcs_settings.conf",
+        }
+    }
+
+    fn path(self, paths: &Paths) -> PathBuf {
+        match self {
+            Member::Cib => paths.cib_dir.join(self.name()),
+            Member::CorosyncKey => paths.corosync_authkey.clone(),
+            Member::PacemakerKey => paths.pacemaker_authkey.clone(),
+            Member::CorosyncConf => paths.corosync_conf.clone(),
+            Member::Uidgid => paths.uidgid_dir.clone(),
+            Member::PcsdSettings => paths.pcsd_file(self.name()),
+        }
+    }
+
+    /// The owner and the mode in the archive are ignored, because it may come from a host with other user ids.
+    fn restored_as(self, path: PathBuf, content: &[u8]) -> NewFile<'_> {
+        let permissions = match self {
+            Member::Cib => SECRET,
+            Member::CorosyncKey => 0o400,
+            Member::PacemakerKey => 0o440,
+            Member::CorosyncConf | Member::Uidgid | Member::PcsdSettings => PUBLIC,
+        };
+        let is_pacemakers = matches!(self, Member::Cib | Member::PacemakerKey);
+        NewFile { path, content, permissions, is_pacemakers }
+    }
 }
 
 /// A new archive (tar.bz2) of this node's files.
@@ -97,30 +123,34 @@ fn items(paths: &Paths) -> Vec<Item> {
 /// # Errors
 /// When a file cannot be read.
 pub fn create(paths: &Paths) -> Result<Vec<u8>, Error> {
-    pack(paths).map_err(|error| Error::failed(BackupReport::NotCreated { reason: error.to_string() }))
+    let failed = |reason| Error::failed(BackupReport::NotCreated { reason });
+    let mut archive = empty_archive().map_err(|error| failed(error.to_string()))?;
+
+    for member in Member::ALL {
+        let path = member.path(paths);
+        let added = match path.metadata() {
+            Ok(found) if found.is_dir() => archive.append_dir_all(member.name(), &path),
+            Ok(_) => archive.append_path_with_name(&path, member.name()),
+            Err(error) if Member::ESSENTIAL.contains(&member) => Err(error),
+            Err(_) => Ok(()),
+        };
+        added.map_err(|error| failed(files::reason(&error, &path)))?;
+    }
+
+    archive.into_inner().and_then(BzEncoder::finish).map_err(|error| failed(error.to_string()))
 }
 
-fn pack(paths: &Paths) -> std::io::Result<Vec<u8>> {
-    let mut pack = tar::Builder::new(BzEncoder::new(Vec::new(), Compression::best()));
+/// An archive that holds only the version of its format.
+fn empty_archive() -> io::Result<tar::Builder<BzEncoder<Vec<u8>>>> {
     let version = VERSION.to_string();
     let mut header = tar::Header::new_ustar();
-    header.set_size(version.len() as u64);
     header.set_mode(PUBLIC);
-    header.set_mtime(u64::try_from(sys::clock::now_s()).unwrap_or(0));
-    pack.append_data(&mut header, "version.txt", version.as_bytes())?;
-    for item in items(paths) {
-        if !item.path.exists() && !item.is_needed {
-            continue;
-        }
-        let named =
-            |error: std::io::Error| std::io::Error::new(error.kind(), files::reason(&error, &item.path));
-        if item.path.is_dir() {
-            pack.append_dir_all(item.name, &item.path).map_err(named)?;
-        } else {
-            pack.append_path_with_name(&item.path, item.name).map_err(named)?;
-        }
-    }
-    pack.into_inner()?.finish()
+    header.set_mtime(sys::clock::now_s().try_into().unwrap_or_default());
+    header.set_size(version.len() as u64);
+
+    let mut archive = tar::Builder::new(BzEncoder::new(Vec::new(), Compression::best()));
+    archive.append_data(&mut header, VERSION_FILE, version.as_bytes())?;
+    Ok(archive)
 }
 
 /// An archive that has been read and unpacked.
@@ -135,7 +165,7 @@ impl Backup {
     /// When the source cannot be read, is too large, or is not an archive.
     pub fn read(source: impl Read) -> Result<Backup, Error> {
         let unreadable =
-            |error: std::io::Error| Error::failed(BackupReport::Unreadable { reason: error.to_string() });
+            |error: io::Error| Error::failed(BackupReport::Unreadable { reason: error.to_string() });
         let mut packed = Vec::new();
         if source.take(MAX_ARCHIVE_BYTES + 1).read_to_end(&mut packed).map_err(unreadable)? as u64
             > MAX_ARCHIVE_BYTES
@@ -149,15 +179,30 @@ impl Backup {
         String::from_utf8_lossy(content(&self.contents, name).unwrap_or_default())
     }
 
-    fn check_version(&self, env: &mut Env<'_>) -> Result<(), Error> {
-        match self.text("version.txt").trim().parse().map_err(|_| Error::failed(BackupReport::NoVersion))? {
-            VERSION => {}
-            version if version > VERSION => {
-                return Err(Error::failed(BackupReport::NewerVersion { version }));
-            }
-            version => env.warn(BackupReport::OlderVersion { version }),
+    /// Refuses a format that this program may not understand, and warns about an older one.
+    fn accept_format(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        match self.text(VERSION_FILE).trim().parse() {
+            Ok(VERSION) => {}
+            Ok(version @ ..VERSION) => env.warn(BackupReport::OlderVersion { version }),
+            Ok(version) => return Err(Error::failed(BackupReport::NewerVersion { version })),
+            Err(_) => return Err(Error::failed(BackupReport::NoVersion)),
         }
         Ok(())
+    }
+
+    /// The files that a restore writes, provided that the archive is complete and undamaged.
+    fn checked_files(&self, env: &mut Env<'_>) -> Result<Vec<NewFile<'_>>, Error> {
+        let mut file_list = Member::ESSENTIAL.map(Member::name).to_vec();
+        file_list.retain(|name| !self.contents.contains_key(*name));
+        if !file_list.is_empty() {
+            return Err(Error::failed(BackupReport::MissingFiles { file_list }));
+        }
+        self.accept_format(env)?;
+
+        match xml::Document::parse(&self.text(Member::Cib.name())) {
+            Ok(_) => destinations(env.paths, &self.contents),
+            Err(error) => Err(Error::failed(BackupReport::InvalidCib { reason: error.to_string() })),
+        }
     }
 }
 
@@ -169,23 +214,19 @@ pub fn restore_local(env: &mut Env<'_>, backup: &Backup) -> Result<(), Error> {
     if service::any(State::Active, &SERVICES) {
         return Err(Error::failed(BackupReport::Running { node: None }));
     }
-    let items = items(env.paths);
-    let missing = items.iter().filter(|item| item.is_needed && !backup.contents.contains_key(item.name));
-    let file_list: Vec<_> = missing.map(|item| item.name).collect();
-    if !file_list.is_empty() {
-        return Err(Error::failed(BackupReport::MissingFiles { file_list }));
-    }
-    backup.check_version(env)?;
-    xml::Document::parse(&backup.text("cib.xml"))
-        .map_err(|error| Error::failed(BackupReport::InvalidCib { reason: error.to_string() }))?;
-    files::replace_all(&destinations(&items, &backup.contents)?)
-        .map_err(|error| Error::failed(BackupReport::NotRestored { reason: error.to_string() }))?;
-    // The signature is that of the previous CIB.
-    let signature = env.paths.cib_dir.join("cib.xml.sig");
-    match files::remove(&signature) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+
+    files::replace_all(&backup.checked_files(env)?)
+        .map_err(|cause| Error::failed(BackupReport::NotRestored { reason: cause.to_string() }))?;
+    discard_signature(env.paths)
+}
+
+/// Pacemaker would reject the restored CIB as corrupt if the signature of the previous one remained.
+fn discard_signature(paths: &Paths) -> Result<(), Error> {
+    let path = paths.cib_dir.join("cib.xml.sig");
+    match files::remove(&path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
             Err(Error::failed(BackupReport::SignatureLeft {
-                file_path: signature.display().to_string(),
+                file_path: path.display().to_string(),
                 reason: error.to_string(),
             }))
         }
@@ -194,18 +235,18 @@ pub fn restore_local(env: &mut Env<'_>, backup: &Backup) -> Result<(), Error> {
 }
 
 /// Where the members of the archive belong.
-fn destinations<'a>(items: &[Item], contents: &'a Contents) -> Result<Vec<NewFile<'a>>, Error> {
+fn destinations<'a>(paths: &Paths, contents: &'a Contents) -> Result<Vec<NewFile<'a>>, Error> {
     let mut found = Vec::new();
     for (name, content) in contents {
         let (top, rest) = name.split_once('/').unwrap_or((name, ""));
-        let Some(item) = items.iter().find(|item| item.name == top) else { continue };
+        let Some(member) = Member::ALL.into_iter().find(|member| member.name() == top) else { continue };
         // Only this directory has members, and it has no subdirectories.
-        let is_directory = item.name == "uidgid.d";
+        let is_directory = member == Member::Uidgid;
         if is_directory == rest.is_empty() || rest.contains('/') || rest.starts_with('.') {
             return Err(Error::failed(BackupReport::UnexpectedMember { name: name.clone() }));
         }
-        let path = if is_directory { item.path.join(rest) } else { item.path.clone() };
-        found.push(NewFile { path, content, permissions: item.mode, is_pacemakers: item.is_pacemakers });
+        let path = if is_directory { member.path(paths).join(rest) } else { member.path(paths) };
+        found.push(member.restored_as(path, content));
     }
     Ok(found)
 }
@@ -215,8 +256,8 @@ fn destinations<'a>(items: &[Item], contents: &'a Contents) -> Result<Vec<NewFil
 /// # Errors
 /// When the cluster is running on a node, or the restore fails on one.
 pub fn restore_all(env: &mut Env<'_>, backup: &Backup) -> Result<(), Error> {
-    backup.check_version(env)?;
-    let conf = Section::parse(&backup.text("corosync.conf"))
+    backup.accept_format(env)?;
+    let conf = Section::parse(&backup.text(Member::CorosyncConf.name()))
         .map_err(|error| Error::failed(BackupReport::InvalidCorosyncConf { reason: error.to_string() }))?;
     if let Some(omitted) = conf::check_names(&conf, Nameless::Omitted) {
         env.report(omitted);
@@ -301,21 +342,23 @@ mod tests {
         std::fs::write(&own.corosync_conf, "totem {\n}\n").unwrap();
         std::fs::write(own.cib_dir.join("cib.xml"), "<cib/>").unwrap();
         std::fs::write(own.uidgid_dir.join("one"), "uidgid {\n}\n").unwrap();
-        let contents = unpack(&pack(&own).unwrap()).unwrap();
+        let contents = unpack(&create(&own).unwrap()).unwrap();
         assert_eq!(content(&contents, "version.txt"), Some(&b"1"[..]));
         assert_eq!(content(&contents, "uidgid.d/one"), Some(&b"uidgid {\n}\n"[..]));
 
-        let items: Vec<Item> =
-            items(&own).into_iter().map(|item| Item { is_pacemakers: false, ..item }).collect();
+        let mut restored = destinations(&own, &contents).unwrap();
+        for file in &mut restored {
+            file.is_pacemakers = false;
+        }
         std::fs::write(&own.corosync_conf, "changed").unwrap();
         // The last file cannot be replaced, so all others get their old content back.
         let blocked = own.uidgid_dir.join("one");
         std::fs::remove_file(&blocked).and_then(|()| std::fs::create_dir(&blocked)).unwrap();
-        assert!(files::replace_all(&destinations(&items, &contents).unwrap()).is_err());
+        assert!(files::replace_all(&restored).is_err());
         assert_eq!(std::fs::read_to_string(&own.corosync_conf).unwrap(), "changed");
 
         std::fs::remove_dir(&blocked).unwrap();
-        files::replace_all(&destinations(&items, &contents).unwrap()).unwrap();
+        files::replace_all(&restored).unwrap();
         assert_eq!(std::fs::read_to_string(&own.corosync_conf).unwrap(), "totem {\n}\n");
         std::fs::remove_dir_all(top).unwrap();
     }
@@ -325,7 +368,7 @@ mod tests {
         let (top, own) = paths("names");
         for name in ["uidgid.d/../x", "uidgid.d/a/b", "uidgid.d", "cib.xml/x", "uidgid.d/.x"] {
             let contents = Contents::from([(name.to_string(), Vec::new())]);
-            assert!(destinations(&items(&own), &contents).is_err(), "{name}");
+            assert!(destinations(&own, &contents).is_err(), "{name}");
         }
         assert!(unpack(b"no pack").is_err());
         std::fs::remove_dir_all(top).unwrap();
@@ -343,7 +386,7 @@ mod tests {
         }
         let packed = archive.into_inner().unwrap().finish().unwrap();
         assert_eq!(crate::archive::corosync_conf(&packed), "second");
-        files::replace_all(&destinations(&items(&own), &unpack(&packed).unwrap()).unwrap()).unwrap();
+        files::replace_all(&destinations(&own, &unpack(&packed).unwrap()).unwrap()).unwrap();
         assert_eq!(std::fs::read_to_string(&own.corosync_conf).unwrap(), "second");
         std::fs::remove_dir_all(top).unwrap();
     }

@@ -40,37 +40,9 @@ reports! {
 /// Sets properties in the first set. An empty value removes the property.
 pub fn set(env: &mut Env<'_>, pairs: &Pairs) -> Result<(), Error> {
     env.change(|env, doc| {
-        let set = first_set_or_new(doc)?;
-        let present = nvset::pairs(doc.element(set));
-        let present: Vec<&str> = present.iter().map(|(name, _)| name.as_str()).collect();
-        let set_id = doc.attr(set, "id").unwrap_or(FIRST_SET).to_string();
-        let mut found = deprecations(pairs, env.store.is_live());
-        found.extend(check(pairs, &present, &set_id).0);
-        for (name, value) in pairs.iter().filter(|(name, value)| !value.is_empty() || present.contains(name))
-        {
-            if Property::find(name).is_some_and(|property| property.kind == Kind::Watchdog) {
-                found.extend(check_watchdog_timeout(env, value));
-            }
-        }
-        // Both names have the same effect.
-        for (name, value) in
-            pairs.iter().filter(|(name, _)| matches!(*name, "fencing-enabled" | "stonith-enabled"))
-        {
-            if base::parse_bool(value) == Some(false) {
-                found.push(Report::warning(PropertyReport::FencingDisabled {
-                    name: name.into(),
-                    value: value.into(),
-                }));
-            }
-        }
-        found.extend(pairs.has("cluster-name").then(|| Report::new(PropertyReport::UseClusterRename)));
-        env.settle(found)?;
-        for (name, value) in pairs.iter() {
-            nvset::set_brief_pair(doc, set, name, value);
-            if !renamed::other_name(name).is_some_and(|other| pairs.has(other)) {
-                renamed::mirror(doc, &set_id, name, Some(value).filter(|value| !value.is_empty()));
-            }
-        }
+        let target = TargetSet::of(doc)?;
+        env.settle(target.review(env, pairs))?;
+        target.write(doc, pairs);
         Ok(())
     })
 }
@@ -83,15 +55,73 @@ pub fn in_effect(doc: &Document) -> ClusterOptions {
     )
 }
 
-fn first_set_or_new(doc: &mut Document) -> Result<NodeId, Error> {
-    if let Some(set) = properties::first_set(doc) {
-        return Ok(set.id());
+/// The set that receives a change, as it is before that change.
+struct TargetSet {
+    /// `None` if the set has yet to be created.
+    node: Option<NodeId>,
+    id: String,
+    names: Vec<String>,
+}
+
+impl TargetSet {
+    fn of(doc: &Document) -> Result<TargetSet, Error> {
+        match properties::first_set(doc) {
+            Some(set) => Ok(TargetSet {
+                node: Some(set.id()),
+                id: set.attr("id").unwrap_or_default().into(),
+                names: strings(nvset::pairs_below(set).filter_map(nvset::NvPair::name)),
+            }),
+            None if id::exists(doc, FIRST_SET) => {
+                Err(Report::new(PropertyReport::DefaultSetIdTaken { nvset_id: FIRST_SET }).into())
+            }
+            None => Ok(TargetSet { node: None, id: FIRST_SET.into(), names: Vec::new() }),
+        }
     }
-    if id::exists(doc, FIRST_SET) {
-        return Err(Report::new(PropertyReport::DefaultSetIdTaken { nvset_id: FIRST_SET }).into());
+
+    /// What is wrong with these pairs, followed by what they would mean for the cluster.
+    fn review(&self, env: &Env<'_>, pairs: &Pairs) -> Reports {
+        let present: Vec<&str> = self.names.iter().map(String::as_str).collect();
+        let mut found = deprecations(pairs, env.store.is_live());
+        found.extend(check(pairs, &present, &self.id).0);
+
+        // The changes of one property under either of its names. Removing an absent name is reported above.
+        let changes_of = |property: &'static str| {
+            pairs
+                .iter()
+                .filter(move |(name, _)| *name == property || renamed::other_name(name) == Some(property))
+                .filter(|(name, value)| !value.is_empty() || present.contains(name))
+        };
+        for (_, value) in changes_of("fencing-watchdog-timeout") {
+            found.extend(check_watchdog_timeout(env, value));
+        }
+        for (name, value) in changes_of("fencing-enabled") {
+            if base::parse_bool(value) == Some(false) {
+                found.push(Report::warning(PropertyReport::FencingDisabled {
+                    name: name.into(),
+                    value: value.into(),
+                }));
+            }
+        }
+        if pairs.has("cluster-name") {
+            found.push(Report::new(PropertyReport::UseClusterRename));
+        }
+        found
     }
-    let config = section(doc, "crm_config");
-    Ok(doc.append_with(config, "cluster_property_set", &[("id", FIRST_SET)]))
+
+    fn write(self, doc: &mut Document, pairs: &Pairs) {
+        let set = self.node.unwrap_or_else(|| {
+            let parent = section(doc, "crm_config");
+            nvset::append_with_id(doc, parent, nvset::SetKind::ClusterProperties, &self.id, &[])
+        });
+
+        for (name, value) in pairs.iter() {
+            nvset::set_brief_pair(doc, set, name, value);
+            // A caller who gives both names of a property gets both values as given.
+            if renamed::other_name(name).is_some_and(|other| !pairs.has(other)) {
+                renamed::mirror(doc, &self.id, name, (!value.is_empty()).then_some(value));
+            }
+        }
+    }
 }
 
 /// Checks the watchdog timeout against the SBD settings. A negative value always gives a timeout that is long enough.

@@ -7,7 +7,7 @@ use cib_model::{Pairs, role};
 use xml::Document;
 
 use super::metadata::OLD_FENCE_PARAMETERS;
-use super::{Action, Metadata, Parameter};
+use super::{Action, AgentName, Metadata, Parameter};
 use crate::report::common::{self, Common, invalid_options};
 use crate::report::{quoted_list, strings};
 use crate::validation::ON_FAIL;
@@ -125,37 +125,42 @@ pub fn instance_attributes(
     resource: Option<(&str, &BTreeMap<String, String>)>,
     doc: &Document,
 ) -> Vec<Report> {
+    let is_fence_agent = metadata.name.is_fence_agent();
+    let kind = if is_fence_agent { "stonith" } else { "resource" };
+    let (own_id, current) = resource.unzip();
+
+    // An empty value removes a parameter, which a new resource cannot have yet.
     let mut reports = Vec::new();
-    if resource.is_none() {
-        for (name, _) in given.iter().filter(|(_, value)| value.is_empty()) {
+    let mut assigned = BTreeMap::new();
+    let mut after = current.cloned().unwrap_or_default();
+    for (name, value) in given.iter() {
+        if !value.is_empty() {
+            assigned.insert(name, value);
+            after.insert(name.into(), value.into());
+        } else if resource.is_some() {
+            after.remove(name);
+        } else {
             reports.push(Report::new(ValidationReport::EmptyValue { option_name: name.into() }));
         }
     }
-    let kind = if metadata.name.class == "stonith" { "stonith" } else { "resource" };
-    // The fencer passes the action to the agent. A configured `action` would override it in every call.
-    let is_overriding = kind == "stonith" && given.value("action").is_some_and(|action| !action.is_empty());
-    let overriding = is_overriding.then(|| {
-        let report = common::deprecated_option("action", &["pcmk_off_action", "pcmk_reboot_action"], kind);
-        Report { severity: Severity::Error, ..report.forceable_if(true) }
-    });
-    if !metadata.exists {
-        reports.extend(overriding);
-        return reports;
-    }
-    let current = resource.map(|(_, current)| current);
+
+    // A fixed `action` would override what the fencer asks for, so a warning is not enough.
+    let fixes_action = is_fence_agent && assigned.contains_key("action");
+    let deprecations = metadata
+        .parameters
+        .iter()
+        .filter(|old| old.deprecated && assigned.contains_key(old.name.as_str()))
+        .filter(|old| !(fixes_action && old.name == "action"))
+        .map(|old| common::deprecated_option(&old.name, &old.deprecated_by, kind));
+
     unknown_names(metadata, given, current, kind, &mut reports);
-    deprecated_names(metadata, given, kind, &mut reports);
-    let mut after: BTreeMap<String, String> = current.cloned().unwrap_or_default();
-    for (name, value) in given.iter() {
-        if value.is_empty() {
-            after.remove(name);
-        } else {
-            after.insert(name.to_string(), value.to_string());
-        }
-    }
+    reports.extend(deprecations);
     missing_names(metadata, given, &after, resource.is_some(), kind, &mut reports);
-    reports.extend(overriding);
-    not_unique(metadata, given, resource.map(|(id, _)| id), doc, &mut reports);
+    if fixes_action {
+        let advice = common::deprecated_option("action", &["pcmk_off_action", "pcmk_reboot_action"], kind);
+        reports.push(Report { severity: Severity::Error, forceable: true, ..advice });
+    }
+    reports.extend(Claim::all(metadata, &assigned).filter_map(|claim| claim.conflict(doc, own_id)));
     reports
 }
 
@@ -174,15 +179,6 @@ fn unknown_names(
     let is_of_today = |name: &&str| kind != "stonith" || !OLD_FENCE_PARAMETERS.contains(name);
     let allowed = metadata.parameters.iter().map(|p| p.name.as_str()).filter(is_of_today);
     reports.extend(invalid_options(&unknown, allowed, kind));
-}
-
-/// Deprecated parameters still work, with a warning that names their replacements.
-fn deprecated_names(metadata: &Metadata, given: &Pairs, kind: &str, reports: &mut Vec<Report>) {
-    let is_given = |name: &str| given.value(name).is_some_and(|value| !value.is_empty());
-    let old = metadata.parameters.iter().filter(|p| p.deprecated && is_given(&p.name));
-    for parameter in old.filter(|p| kind != "stonith" || p.name != "action") {
-        reports.push(common::deprecated_option(&parameter.name, &parameter.deprecated_by, kind));
-    }
 }
 
 fn missing_names(
@@ -214,46 +210,56 @@ fn missing_names(
     reports.extend(common::required_options(&missing, kind).map(|report| report.forceable_if(true)));
 }
 
-fn not_unique(
-    metadata: &Metadata,
-    given: &Pairs,
-    own: Option<&str>,
-    doc: &Document,
-    reports: &mut Vec<Report>,
-) {
-    for (group, names) in metadata.unique_groups() {
-        let values: Vec<(&str, &str)> =
-            names.iter().map(|name| (*name, given.value(name).unwrap_or(""))).collect();
-        if values.iter().all(|(_, value)| value.is_empty()) {
-            continue;
+/// A combination of parameter values that only one resource of an agent may have.
+struct Claim<'a> {
+    agent: &'a AgentName,
+    group: &'a str,
+    /// A parameter that is not assigned has the empty value.
+    values: BTreeMap<String, String>,
+}
+
+impl<'a> Claim<'a> {
+    /// The claims that assigning these values makes.
+    fn all(metadata: &'a Metadata, assigned: &BTreeMap<&str, &str>) -> impl Iterator<Item = Claim<'a>> {
+        let entry = |name: &str| (name.into(), assigned.get(name).copied().unwrap_or_default().into());
+        let claims = metadata.unique_groups().into_iter().map(move |(group, names)| Claim {
+            agent: &metadata.name,
+            group,
+            values: names.into_iter().map(entry).collect(),
+        });
+        claims.filter(|claim| claim.values.values().any(|value| !value.is_empty()))
+    }
+
+    fn is_held_by(&self, resource: Resource<'_>) -> bool {
+        resource.is(Kind::Primitive)
+            && self.values.iter().all(|(name, value)| resource.parameter(name).unwrap_or_default() == value)
+            && resource.agent() == *self.agent
+    }
+
+    /// A forceable error if a resource other than `own_id` has these values.
+    fn conflict(self, doc: &Document, own_id: Option<&str>) -> Option<Report> {
+        let holders = Resource::all(doc).filter(|resource| self.is_held_by(*resource)).map(Resource::id);
+        let mut resource_id_list = strings(holders.filter(|id| Some(*id) != own_id));
+        if resource_id_list.is_empty() {
+            return None;
         }
-        let is_duplicate = |other: &Resource<'_>| {
-            other.is(Kind::Primitive)
-                && Some(other.id()) != own
-                && other.agent() == metadata.name
-                && values.iter().all(|(name, value)| other.parameter(name).unwrap_or("") == *value)
-        };
-        let mut resource_id_list = strings(Resource::all(doc).filter(is_duplicate).map(Resource::id));
+
         resource_id_list.sort();
-        let agent_name = metadata.name.to_string();
-        reports.push(Report::forceable(match *values.as_slice() {
-            _ if resource_id_list.is_empty() => continue,
-            [(name, value)] => ValidationReport::NotUnique {
-                instance_attr_name: name.into(),
-                instance_attr_value: value.into(),
+        let agent_name = self.agent.to_string();
+        Some(Report::forceable(match self.values.first_key_value() {
+            Some((name, value)) if self.values.len() == 1 => ValidationReport::NotUnique {
+                instance_attr_name: name.clone(),
+                instance_attr_value: value.clone(),
                 agent_name,
                 resource_id_list,
             },
             _ => ValidationReport::GroupNotUnique {
-                group_name: group.into(),
-                instance_attrs_map: values
-                    .into_iter()
-                    .map(|(name, value)| (name.into(), value.into()))
-                    .collect(),
+                group_name: self.group.into(),
+                instance_attrs_map: self.values,
                 agent_name,
                 resource_id_list,
             },
-        }));
+        }))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Renaming a node wherever the CIB refers to it.
 
-use cib_model::nvset;
+use cib_model::nvset::NvPair;
 use xml::{Document, Element, NodeId};
 
 use super::{conf, rename};
@@ -42,10 +42,13 @@ pub fn rename_node_in_cib(env: &mut Env<'_>, old: &str, new: &str) -> Result<(),
         env.settle(issues)?;
     }
     env.change(|env, doc| {
-        let changes = changes(doc, old, new);
+        let elements = doc.root_element().child("configuration").into_iter().flat_map(Element::descendants);
+        let mut changes: Vec<Change> = elements.filter_map(|element| Change::of(element, old, new)).collect();
+        changes.sort_by_key(|change| change.mention);
+
         let is_unchanged = changes.is_empty();
         for change in changes {
-            doc.set_attr(change.element, change.attribute, &change.value);
+            doc.set_attr(change.element, change.mention.attribute(), &change.value);
             env.info(change.report);
         }
         warn_about_indirect_references(env, doc);
@@ -56,89 +59,102 @@ pub fn rename_node_in_cib(env: &mut Env<'_>, old: &str, new: &str) -> Result<(),
     })
 }
 
+/// The ways in which the configuration names a node, in the order in which changes are reported.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Mention {
+    Location,
+    Expression,
+    LevelTarget,
+    LevelValue,
+    HostList,
+    HostMap,
+}
+
+impl Mention {
+    /// How this element may name a node, and the object to which a user would attribute that.
+    fn of(element: Element<'_>) -> Option<(Mention, Element<'_>)> {
+        let is_uname = |attribute| element.attr(attribute) == Some("#uname");
+        let fence_device = || {
+            std::iter::successors(element.parent(), |above| above.parent())
+                .find(|above| above.attr("class") == Some("stonith"))
+        };
+        Some(match (element.name(), element.attr("name")) {
+            ("rsc_location", _) => (Mention::Location, element),
+            ("expression", _) if is_uname("attribute") => (Mention::Expression, element.parent()?),
+            ("fencing-level", _) if is_uname("target-attribute") => (Mention::LevelValue, element),
+            ("fencing-level", _) => (Mention::LevelTarget, element),
+            (NvPair::ELEMENT, Some("pcmk_host_list")) => (Mention::HostList, fence_device()?),
+            (NvPair::ELEMENT, Some("pcmk_host_map")) => (Mention::HostMap, fence_device()?),
+            _ => return None,
+        })
+    }
+
+    /// The XML attribute that contains the name.
+    fn attribute(self) -> &'static str {
+        match self {
+            Mention::Location => "node",
+            Mention::LevelTarget => "target",
+            Mention::LevelValue => "target-value",
+            Mention::Expression | Mention::HostList | Mention::HostMap => "value",
+        }
+    }
+
+    /// What a report calls the object and the setting.
+    fn labels(self) -> (&'static str, &'static str) {
+        match self {
+            Mention::Location => ("Location constraint", "node"),
+            Mention::Expression => ("Rule", "#uname expression"),
+            Mention::LevelTarget => ("Fencing level", "target"),
+            Mention::LevelValue => ("Fencing level", "target-value for target-attribute=#uname"),
+            Mention::HostList => ("Resource", "pcmk_host_list"),
+            Mention::HostMap => ("Resource", "pcmk_host_map"),
+        }
+    }
+
+    /// Replaces the name wherever an entry of the value begins with it: `a`, `a,b,c` or `a:1,2;b:3`.
+    fn renamed(self, value: &str, old: &str, new: &str) -> String {
+        let (entry_ends, name_ends): (&[char], &[char]) = match self {
+            Mention::HostList => (&[','], &[',']),
+            Mention::HostMap => (&[';'], &[';', ':']),
+            _ => (&[], &[]),
+        };
+        value
+            .split_inclusive(entry_ends)
+            .flat_map(|entry| match entry.strip_prefix(old) {
+                Some(rest) if rest.is_empty() || rest.starts_with(name_ends) => [new, rest],
+                _ => [entry, ""],
+            })
+            .collect()
+    }
+}
+
 struct Change {
     element: NodeId,
-    attribute: &'static str,
+    mention: Mention,
     value: String,
     report: RenameCibReport,
 }
 
-/// Grouped by the kind of reference.
-fn changes(doc: &Document, old: &str, new: &str) -> Vec<Change> {
-    let Some(configuration) = doc.root_element().child("configuration") else { return Vec::new() };
-    let mut found = Vec::new();
-    let mut add =
-        |element: Element<'_>, attribute, value: String, owner: Element<'_>, element_type, attribute_desc| {
-            let old_value = element.attr(attribute).unwrap_or_default().to_string();
-            if value != old_value {
-                let element_id = owner.attr("id").unwrap_or_default().into();
-                let report = RenameCibReport::Updated {
-                    element_type,
-                    element_id,
-                    attribute_desc,
-                    old_value,
-                    new_value: value.clone(),
-                };
-                found.push(Change { element: element.id(), attribute, value, report });
-            }
+impl Change {
+    /// `None` if the element does not name the node.
+    fn of(element: Element<'_>, old: &str, new: &str) -> Option<Change> {
+        let (mention, object) = Mention::of(element)?;
+        let before = element.attr(mention.attribute())?;
+        let value = mention.renamed(before, old, new);
+        if value == before {
+            return None;
+        }
+
+        let (element_type, attribute_desc) = mention.labels();
+        let report = RenameCibReport::Updated {
+            element_type,
+            element_id: object.attr("id").unwrap_or_default().into(),
+            attribute_desc,
+            old_value: before.into(),
+            new_value: value.clone(),
         };
-    let named =
-        |name: &'static str| configuration.descendants().filter(move |element| element.name() == name);
-    for location in named("rsc_location").filter(|location| location.attr("node") == Some(old)) {
-        add(location, "node", new.into(), location, "Location constraint", "node");
+        Some(Change { element: element.id(), mention, value, report })
     }
-    for test in named("expression")
-        .filter(|test| test.attr("attribute") == Some("#uname") && test.attr("value") == Some(old))
-    {
-        add(test, "value", new.into(), test.parent().unwrap_or(test), "Rule", "#uname expression");
-    }
-    for level in named("fencing-level") {
-        if level.attr("target") == Some(old) {
-            add(level, "target", new.into(), level, "Fencing level", "target");
-        } else if level.attr("target-attribute") == Some("#uname") && level.attr("target-value") == Some(old)
-        {
-            add(
-                level,
-                "target-value",
-                new.into(),
-                level,
-                "Fencing level",
-                "target-value for target-attribute=#uname",
-            );
-        }
-    }
-    for (option, renamed) in
-        [("pcmk_host_list", in_list as fn(&str, &str, &str) -> String), ("pcmk_host_map", in_map)]
-    {
-        for device in configuration.descendants().filter(|element| element.attr("class") == Some("stonith")) {
-            for pair in nvset::pairs_below(device).filter(|pair| pair.is_named(option)) {
-                add(
-                    pair.element(),
-                    "value",
-                    renamed(pair.value().unwrap_or_default(), old, new),
-                    device,
-                    "Resource",
-                    option,
-                );
-            }
-        }
-    }
-    found
-}
-
-/// `a,b,c`
-fn in_list(list: &str, old: &str, new: &str) -> String {
-    list.split(',').map(|host| if host == old { new } else { host }).collect::<Vec<_>>().join(",")
-}
-
-/// `a:1,2;b:3`
-fn in_map(map: &str, old: &str, new: &str) -> String {
-    let renamed = map.split(';').map(|entry| match entry.split_once(':') {
-        Some((host, ports)) if host == old => format!("{new}:{ports}"),
-        None if entry == old => new.to_string(),
-        _ => entry.to_string(),
-    });
-    renamed.collect::<Vec<_>>().join(";")
 }
 
 /// Patterns and ACLs may refer to a node in ways that cannot be rewritten automatically.
@@ -162,6 +178,6 @@ fn warn_about_indirect_references(env: &mut Env<'_>, doc: &Document) {
 mod tests {
     #[test]
     fn a_port_with_the_name_of_the_node_is_not_renamed() {
-        assert_eq!(super::in_map("a:1;b:a", "a", "c"), "c:1;b:a");
+        assert_eq!(super::Mention::HostMap.renamed("a:1;b:a", "a", "c"), "c:1;b:a");
     }
 }

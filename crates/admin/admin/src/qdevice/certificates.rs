@@ -15,11 +15,15 @@ const CLIENT_TOOL: &str = "corosync-qdevice-net-certutil";
 const DATABASE: &[&str] = &["cert9.db", "key4.db", "pkcs11.txt", "cert8.db", "key3.db", "secmod.db"];
 /// The server's CA certificate, in the directory of a node.
 const CA_CERTIFICATE: &str = "qnetd-cacert.crt";
+/// The names that the tools give to the certificates in a node's database.
+const CA_NICKNAME: &str = "QNet CA";
+const CLUSTER_NICKNAME: &str = "Cluster Cert";
 
 /// Makes the report for a failed step from its reason.
 type Failure = fn(String) -> QdeviceReport;
 
 const INIT_FAILED: Failure = |reason| QdeviceReport::InitializationFailed { model: MODEL, reason };
+const SIGN_FAILED: Failure = |reason| QdeviceReport::SignFailed { reason };
 const IMPORT_FAILED: Failure = |reason| QdeviceReport::ImportFailed { reason };
 
 pub(crate) fn exist(directory: &Path) -> bool {
@@ -70,14 +74,68 @@ impl Drop for TempFile {
     }
 }
 
-/// Reads the file that a tool's output names.
-fn stored(output: &str, failure: Failure) -> Result<Vec<u8>, Error> {
-    let path = output.lines().find_map(|line| {
-        line.strip_prefix("Certificate stored in ")
-            .or_else(|| line.strip_prefix("Certificate request stored in "))
-    });
-    let path = path.ok_or_else(|| Error::failed(failure(output.trim().into())))?;
-    std::fs::read(path).map_err(|error| Error::failed(failure(files::reason(&error, path.as_ref()))))
+/// A step in issuing a cluster's certificate. Each step takes the product of the one before it.
+#[derive(Clone, Copy)]
+enum Step<'a> {
+    Request { cluster: &'a str },
+    Sign { request: &'a [u8], cluster: &'a str },
+    Export { signed: &'a [u8] },
+    Import { bundle: &'a [u8] },
+}
+
+impl Step<'_> {
+    fn effect(self) -> &'static str {
+        match self {
+            Step::Request { .. } => "A key and a certificate request are created for the cluster.",
+            Step::Sign { .. } => "The cluster's certificate is signed.",
+            Step::Export { .. } => "The certificate is exported together with its key.",
+            Step::Import { .. } => "The cluster's qdevice certificate is stored.",
+        }
+    }
+
+    /// Returns the product, which is empty for the last step and in a dry run.
+    fn run(self, paths: &Paths) -> Result<Vec<u8>, Error> {
+        let (tool, database) = match self {
+            Step::Sign { .. } => (SERVER_TOOL, &paths.qnetd_certificates),
+            _ => (CLIENT_TOOL, &paths.qdevice_certificates),
+        };
+        require(database)?;
+        if is_skipped(tool, self.effect())? {
+            return Ok(Vec::new());
+        }
+
+        let (mode, input, failure) = match self {
+            Step::Request { .. } => ("-r", None, INIT_FAILED),
+            Step::Sign { request, .. } => ("-s", Some(request), SIGN_FAILED),
+            Step::Export { signed } => ("-M", Some(signed), IMPORT_FAILED),
+            Step::Import { bundle } => ("-m", Some(bundle), IMPORT_FAILED),
+        };
+        let file = input.map(|content| TempFile::new(database, content, failure)).transpose()?;
+        let file_name = file.as_ref().map(|file| file.0.to_string_lossy());
+        let mut arguments = vec![mode];
+        if let Some(name) = file_name.as_deref() {
+            arguments.extend(["-c", name]);
+        }
+        if let Step::Request { cluster } | Step::Sign { cluster, .. } = self {
+            arguments.extend(["-n", cluster]);
+        }
+
+        let output = program::stdout(tool, &arguments, failure)?;
+        match self {
+            Step::Import { .. } => Ok(Vec::new()),
+            _ => read_product(&output).map_err(|reason| Error::failed(failure(reason))),
+        }
+    }
+}
+
+/// Reads the file that a tool's output names. The error is the reason for a report.
+fn read_product(output: &str) -> Result<Vec<u8>, String> {
+    for line in output.lines() {
+        if let Some(("Certificate" | "Certificate request", path)) = line.split_once(" stored in ") {
+            return std::fs::read(path).map_err(|error| files::reason(&error, Path::new(path)));
+        }
+    }
+    Err(output.trim().into())
 }
 
 /// True in a dry run, which notes the tool's effect instead of its temporary files.
@@ -103,16 +161,7 @@ pub(super) fn init_server(paths: &Paths) -> Result<(), Error> {
 /// # Errors
 /// When the server has no certificates or its tool fails.
 pub fn sign(paths: &Paths, request: &[u8], cluster: &str) -> Result<Vec<u8>, Error> {
-    let failure: Failure = |reason| QdeviceReport::SignFailed { reason };
-    require(&paths.qnetd_certificates)?;
-    if is_skipped(SERVER_TOOL, "The cluster's certificate is signed.")? {
-        return Ok(Vec::new());
-    }
-    let file = TempFile::new(&paths.qnetd_certificates, request, failure)?;
-    stored(
-        &program::stdout(SERVER_TOOL, &["-s", "-c", &file.0.to_string_lossy(), "-n", cluster], failure)?,
-        failure,
-    )
+    Step::Sign { request, cluster }.run(paths)
 }
 
 /// Replaces this node's certificates with a new database that trusts the server.
@@ -133,24 +182,12 @@ pub fn init_client(paths: &Paths, ca_certificate: &[u8]) -> Result<(), Error> {
 }
 
 pub(super) fn signing_request(paths: &Paths, cluster: &str) -> Result<Vec<u8>, Error> {
-    require(&paths.qdevice_certificates)?;
-    if is_skipped(CLIENT_TOOL, "A key and a certificate request are created for the cluster.")? {
-        return Ok(Vec::new());
-    }
-    stored(&program::stdout(CLIENT_TOOL, &["-r", "-n", cluster], INIT_FAILED)?, INIT_FAILED)
+    Step::Request { cluster }.run(paths)
 }
 
 /// Packs the signed certificate with its key (PKCS #12).
 pub(super) fn bundle(paths: &Paths, signed: &[u8]) -> Result<Vec<u8>, Error> {
-    require(&paths.qdevice_certificates)?;
-    if is_skipped(CLIENT_TOOL, "The certificate is exported together with its key.")? {
-        return Ok(Vec::new());
-    }
-    let file = TempFile::new(&paths.qdevice_certificates, signed, IMPORT_FAILED)?;
-    stored(
-        &program::stdout(CLIENT_TOOL, &["-M", "-c", &file.0.to_string_lossy()], IMPORT_FAILED)?,
-        IMPORT_FAILED,
-    )
+    Step::Export { signed }.run(paths)
 }
 
 /// Imports the cluster's certificate and key on this node.
@@ -158,36 +195,50 @@ pub(super) fn bundle(paths: &Paths, signed: &[u8]) -> Result<Vec<u8>, Error> {
 /// # Errors
 /// When [`init_client`] has not run, or the tool fails.
 pub fn import_client(paths: &Paths, bundle: &[u8]) -> Result<(), Error> {
-    require(&paths.qdevice_certificates)?;
-    if is_skipped(CLIENT_TOOL, "The cluster's qdevice certificate is stored.")? {
-        return Ok(());
-    }
-    let file = TempFile::new(&paths.qdevice_certificates, bundle, IMPORT_FAILED)?;
-    program::stdout(CLIENT_TOOL, &["-m", "-c", &file.0.to_string_lossy()], IMPORT_FAILED).map(drop)
+    Step::Import { bundle }.run(paths).map(drop)
 }
 
-/// The base64 part of a PEM certificate, without white space.
-fn pem_body(text: &str) -> Result<String, Error> {
-    let inside =
-        text.split_once("-----BEGIN CERTIFICATE-----").and_then(|(_, rest)| rest.split_once("-----END"));
-    let inside = inside.map(|(inside, _)| inside.split_whitespace().collect::<String>());
-    inside.filter(|inside| !inside.is_empty()).ok_or_else(|| Error::failed(QdeviceReport::BadFormat))
+/// The first certificate in a PEM text, in a form that does not depend on how its lines are broken.
+fn first_certificate(pem: &[u8]) -> Result<String, Error> {
+    let unbroken = String::from_utf8_lossy(pem).replace(char::is_whitespace, "");
+    let mut fields = unbroken.split("-----").skip_while(|field| *field != "BEGINCERTIFICATE").skip(1);
+    match (fields.next(), fields.next()) {
+        (Some(encoded), Some("ENDCERTIFICATE")) if !encoded.is_empty() => Ok(encoded.into()),
+        _ => Err(Error::failed(QdeviceReport::BadFormat)),
+    }
+}
+
+/// An NSS database, as `certutil` shows it.
+struct Database<'a>(&'a Path);
+
+impl Database<'_> {
+    fn show(&self, selection: &[&str]) -> Result<String, Error> {
+        let directory = self.0.to_string_lossy();
+        let arguments = [&["-d", &directory, "-L"], selection].concat();
+        program::stdout("certutil", &arguments, |reason| QdeviceReport::ReadFailed { reason })
+    }
+
+    /// The other queries fail for an absent certificate in the same way as for a damaged database.
+    fn is_complete(&self) -> Result<bool, Error> {
+        let index = self.show(&[])?;
+        Ok(index.contains(CLUSTER_NICKNAME) && index.contains(CA_NICKNAME))
+    }
+
+    fn identifies(&self, cluster: &str) -> Result<bool, Error> {
+        let subject = format!("Subject: \"CN={cluster}\"");
+        Ok(self.show(&["-n", CLUSTER_NICKNAME])?.lines().any(|line| line.trim() == subject))
+    }
+
+    fn trusts(&self, ca_certificate: &[u8]) -> Result<bool, Error> {
+        let trusted = self.show(&["-n", CA_NICKNAME, "-a"])?;
+        Ok(first_certificate(trusted.as_bytes())? == first_certificate(ca_certificate)?)
+    }
 }
 
 /// Whether this node's database has the certificate of this cluster and that of this server.
 pub(crate) fn client_matches(paths: &Paths, ca_certificate: &[u8], cluster: &str) -> Result<bool, Error> {
-    let directory = paths.qdevice_certificates.to_string_lossy();
-    let list = |arguments: &[&str]| {
-        program::stdout("certutil", &[&["-d", &directory, "-L"], arguments].concat(), |reason| {
-            QdeviceReport::ReadFailed { reason }
-        })
-    };
-    let names = list(&[])?;
-    Ok(["QNet CA", "Cluster Cert"].iter().all(|name| names.lines().any(|line| line.starts_with(name)))
-        && list(&["-n", "Cluster Cert"])?
-            .lines()
-            .any(|line| line.trim() == format!("Subject: \"CN={cluster}\""))
-        && pem_body(&String::from_utf8_lossy(ca_certificate))? == pem_body(&list(&["-n", "QNet CA", "-a"])?)?)
+    let database = Database(&paths.qdevice_certificates);
+    Ok(database.is_complete()? && database.identifies(cluster)? && database.trusts(ca_certificate)?)
 }
 
 /// Decodes base64, which upstream breaks into lines.
@@ -217,8 +268,8 @@ mod tests {
         assert_eq!(decode("YWJj\nZGVm\n").as_deref(), Some(&b"abcdef"[..]));
         assert_eq!((decode("?"), decode("")), (None, None));
         let text = "x\n-----BEGIN CERTIFICATE-----\nAB\r\nCD\n-----END CERTIFICATE-----\n";
-        assert_eq!(pem_body(text), Ok("ABCD".into()));
-        assert!(pem_body("AB").is_err());
+        assert_eq!(first_certificate(text.as_bytes()), Ok("ABCD".into()));
+        assert!(first_certificate(b"AB").is_err());
     }
 
     #[test]
@@ -226,9 +277,9 @@ mod tests {
         let path = std::env::temp_dir().join(format!("relevo-stored-{}", std::process::id()));
         std::fs::write(&path, "it").unwrap();
         let output = format!("Creating\nCertificate request stored in {}\n", path.display());
-        assert_eq!(stored(&output, INIT_FAILED).unwrap(), b"it");
+        assert_eq!(read_product(&output).unwrap(), b"it");
         std::fs::remove_file(&path).unwrap();
-        assert!(stored(&output, INIT_FAILED).is_err());
-        assert_eq!(stored("nothing\n", INIT_FAILED), Err(Error::failed(INIT_FAILED("nothing".into()))));
+        assert!(read_product(&output).is_err());
+        assert_eq!(read_product("nothing\n"), Err("nothing".into()));
     }
 }

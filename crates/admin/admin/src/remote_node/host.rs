@@ -42,37 +42,47 @@ fn reachable(env: &mut Env<'_>, names: &[String], skip: Skip) -> Result<Vec<Host
 
 /// Gives the host the cluster's key and starts its service.
 pub(super) fn prepare(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
-    let new = reachable(env, &[name.into()], Skip::Absent)?;
-    let mut issues = Reports::default();
-    for (node, state) in hosts::query(env, &new, &mut issues)? {
-        if state["services"][SERVICE]["installed"] != true {
-            let report = Report::new(HostCheckReport::NotInstalled {
-                node: node.clone(),
-                service_list: vec![SERVICE.into()],
-            });
-            issues.push(report.try_next(format!(
-                "install the package pacemaker-remote on {node}, then run this command again"
-            )));
-        }
-        issues.extend(hosts::in_use(&node, &state).map(Report::new));
-    }
-    env.settle(issues)?;
-    if new.is_empty() {
+    let Some(host) = reachable(env, &[name.into()], Skip::Absent)?.pop() else {
         env.warn(RemoteHostReport::Skipped { node: name.into() });
-    }
-    let (key, targets) = match std::fs::read(&env.paths.pacemaker_authkey) {
-        Ok(key) => (key, new.clone()),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            // Any member may make the connection, so all of them need the new key.
-            let members = conf::online_hosts(env, &conf::read(env.paths)?, Nameless::Omitted, Skip::Failing)?;
-            (random_bytes(KEY_BYTES)?, [members, new.clone()].concat())
-        }
-        Err(error) => return Err(Error::failed(FileReport::io(&error, &env.paths.pacemaker_authkey))),
+        // The cluster needs a key all the same, so that the user has one to copy.
+        return share_key(env, &[]);
     };
-    if !targets.is_empty() {
-        remote::send_files(env, &targets, &[(File::PacemakerAuthkey, key)], Remedy::Repeat)?;
+
+    let newcomer = [host];
+    require_available(env, &newcomer)?;
+    share_key(env, &newcomer)?;
+    run_service(env, &newcomer, [Action::Enable, Action::Start])
+}
+
+/// Refuses a host that lacks the service or belongs to a cluster. This cannot be forced, because its key would be replaced.
+fn require_available(env: &mut Env<'_>, newcomers: &[Host]) -> Result<(), Error> {
+    let mut obstacles = Reports::default();
+    for (node, state) in hosts::query(env, newcomers, &mut obstacles)? {
+        if state["services"][SERVICE]["installed"] != true {
+            let service_list = vec![SERVICE.into()];
+            obstacles.push(Report::new(HostCheckReport::NotInstalled { node: node.clone(), service_list }));
+        }
+        obstacles.extend(hosts::in_use(&node, &state).map(Report::new));
     }
-    if new.is_empty() { Ok(()) } else { run_service(env, &new, [Action::Start, Action::Enable]) }
+    env.settle(obstacles)
+}
+
+/// Makes the cluster and these hosts have the same key. An existing key stays, because other remote nodes may use it.
+fn share_key(env: &mut Env<'_>, newcomers: &[Host]) -> Result<(), Error> {
+    let send = |env: &mut Env<'_>, hosts: &[Host], key| {
+        remote::send_files(env, hosts, &[(File::PacemakerAuthkey, key)], Remedy::Repeat)
+    };
+
+    let paths = env.paths;
+    match std::fs::read(&paths.pacemaker_authkey) {
+        Ok(_) if newcomers.is_empty() => Ok(()),
+        Ok(key) => send(env, newcomers, key),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+            let members = conf::online_hosts(env, &conf::read(paths)?, Nameless::Omitted, Skip::Failing)?;
+            send(env, &[&members, newcomers].concat(), random_bytes(KEY_BYTES)?)
+        }
+        Err(error) => Err(Error::failed(FileReport::io(&error, &paths.pacemaker_authkey))),
+    }
 }
 
 /// Stops the service on hosts that are no longer remote nodes, and removes their key.

@@ -135,22 +135,32 @@ impl Attribute {
     /// The resources to edit, with the one that is named last. A clone and its child count as one, and a group includes the
     /// members that override the attribute.
     fn owners(&self, env: &mut Env<'_>, element: Element<'_>, verb: &'static str) -> Vec<NodeId> {
-        let Some(resource) = Resource::of(element).filter(|_| !self.exact) else { return vec![element.id()] };
-        let has_it = |owner: &Element<'_>| !self.pairs(*owner, self.kind).is_empty();
-        let (name, id) = (self.name.clone(), resource.id().to_string());
-        if let Some(clone) = resource.parent_of_kind(Kind::Clone).filter(|_| !has_it(&element)) {
-            env.info(AttributeReport::EditingParent { verb, name, parent: clone.id().into(), child: id });
-            return vec![clone.node()];
+        let Some(named) = Resource::of(element).filter(|_| !self.exact) else { return vec![element.id()] };
+        let has_value = |owner: Element<'_>| !self.pairs(owner, self.kind).is_empty();
+
+        let (clone, inner) = match named.parent_of_kind(Kind::Clone) {
+            Some(clone) => (clone.element(), Some(element)),
+            None if named.is(Kind::Clone) => (element, cloned_primitive(element)),
+            // An id selects one place, so the members are left alone.
+            None if self.set_id.is_some() || self.pair_id.is_some() => return vec![element.id()],
+            None => {
+                let overriding = named.children().filter(|member| has_value(member.element()));
+                return overriding.chain([named]).map(Resource::node).collect();
+            }
+        };
+
+        // Whichever of the two is named, a value inside the clone hides that of the clone.
+        let owner = inner.filter(|inner| has_value(*inner)).unwrap_or(clone);
+        if owner.id() != element.id() {
+            let name = self.name.clone();
+            let parent = id_of(clone).into();
+            env.info(if named.is(Kind::Clone) {
+                AttributeReport::EditingChild { verb, name, parent, child: id_of(owner).into() }
+            } else {
+                AttributeReport::EditingParent { verb, name, parent, child: named.id().into() }
+            });
         }
-        if let Some(child) = cloned_primitive(element).filter(has_it) {
-            env.info(AttributeReport::EditingChild { verb, name, parent: id, child: id_of(child).into() });
-            return vec![child.id()];
-        }
-        let is_alone =
-            resource.outermost().is(Kind::Clone) || self.set_id.is_some() || self.pair_id.is_some();
-        let members =
-            resource.subtree().skip(1).map(Resource::element).filter(|member| !is_alone && has_it(member));
-        members.chain([element]).map(Element::id).collect()
+        vec![owner.id()]
     }
 
     fn edited(&self, owner: Element<'_>, pair: NvPair<'_>, is_new: bool) -> Edited {

@@ -10,7 +10,7 @@ use super::create::disable_if;
 use super::meta::{MetaReport, has_values};
 use super::{Expected, invalid, wait_for_state};
 use crate::check::{Check, Force, is_port, number};
-use crate::report::{common, quoted_list};
+use crate::report::{common, quoted_list, strings};
 use crate::{Env, Error, Report, Reports, Wait, reports};
 
 reports! {
@@ -123,6 +123,20 @@ impl Bundle {
         }
     }
 
+    /// Checks all but the container, for a request that describes a whole bundle.
+    fn check_complete(&self, doc: &Document, reports: &mut Reports) {
+        self.check_network(false, reports);
+        self.check_maps(doc, &self.id, reports);
+        self.check_meta(reports);
+    }
+
+    /// Applies the request on top of what an existing bundle has.
+    fn merge_into(&self, doc: &mut Document, bundle: NodeId) {
+        self.write(doc, bundle);
+        nvset::update_first(doc, bundle, SetKind::Meta, &self.meta.sorted());
+        disable_if(self.disabled, doc, bundle);
+    }
+
     fn write(&self, doc: &mut Document, bundle: NodeId) {
         if let Some(container) = container(doc.element(bundle)).map(Element::id) {
             write_options(doc, container, &self.container);
@@ -228,9 +242,7 @@ pub fn create(env: &mut Env<'_>, container_type: &str, request: &Bundle) -> Resu
         } else {
             reports.push(common::invalid_value("container type", container_type, &quoted_list(CONTAINERS)));
         }
-        request.check_network(false, &mut reports);
-        request.check_maps(doc, &request.id, &mut reports);
-        request.check_meta(&mut reports);
+        request.check_complete(doc, &mut reports);
         env.settle(reports)?;
         let top = find::resources(doc);
         let bundle = doc.append_with(top, "bundle", &[("id", &request.id)]);
@@ -251,35 +263,34 @@ pub fn reset(env: &mut Env<'_>, request: &Bundle) -> Result<(), Error> {
     env.check_wait(request.wait)?;
     env.change(|env, doc| {
         let bundle = find_bundle(doc, &request.id, true)?.node();
-        clear(doc, bundle);
+        // The old options go first, so that the request can reuse their ids.
+        for part in doc.child_elements(bundle) {
+            blank(doc, part);
+        }
+
         let mut reports = Reports::default();
         request.check_container(false, &mut reports);
-        request.check_network(false, &mut reports);
-        request.check_maps(doc, &request.id, &mut reports);
-        request.check_meta(&mut reports);
+        request.check_complete(doc, &mut reports);
         env.settle(reports)?;
-        request.write(doc, bundle);
-        nvset::update_first(doc, bundle, SetKind::Meta, &request.meta.sorted());
-        disable_if(request.disabled, doc, bundle);
+        request.merge_into(doc, bundle);
         Ok(())
     })?;
     wait_for_state(env, std::slice::from_ref(&request.id), request.wait, Expected::AsConfigured)
 }
 
-/// Removes all options. The emptied elements stay, because ACLs may allow a user to change them but not to remove them.
-fn clear(doc: &mut Document, bundle: NodeId) {
-    for part in doc.child_elements(bundle) {
-        let kept = match doc.name(part) {
-            "network" | "storage" => "",
-            "meta_attributes" => "id",
-            name if CONTAINERS.contains(&name) => "image",
-            _ => continue,
-        };
-        let names: Vec<String> = doc.element(part).attrs().map(|(name, _)| name.to_string()).collect();
-        for name in names.iter().filter(|name| *name != kept) {
-            doc.remove_attr(part, name);
-        }
-        doc.child_elements(part).into_iter().for_each(|inner| doc.remove(inner));
+/// Reduces a child of a bundle to its id, if it holds options that a request can set. The element stays, because ACLs may
+/// allow a user to change it but not to remove it.
+fn blank(doc: &mut Document, part: NodeId) {
+    let name = doc.name(part);
+    if !CONTAINERS.contains(&name) && !["network", "storage", SetKind::Meta.element()].contains(&name) {
+        return;
+    }
+
+    for option in strings(doc.attrs(part).map(|(name, _)| name).filter(|name| *name != "id")) {
+        doc.remove_attr(part, &option);
+    }
+    for entry in doc.child_elements(part) {
+        doc.remove(entry);
     }
 }
 
@@ -306,9 +317,7 @@ pub fn update(env: &mut Env<'_>, request: &Bundle, removed: &RemovedMaps) -> Res
         let bundle = bundle.node();
         // Removal comes first, so that a new mapping can reuse the id of an old one.
         maps.into_iter().for_each(|map| doc.remove(map));
-        request.write(doc, bundle);
-        nvset::update_first(doc, bundle, SetKind::Meta, &request.meta.sorted());
-        disable_if(request.disabled, doc, bundle);
+        request.merge_into(doc, bundle);
         Ok(())
     })?;
     wait_for_state(env, std::slice::from_ref(&request.id), request.wait, Expected::Any)

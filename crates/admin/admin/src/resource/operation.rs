@@ -41,7 +41,13 @@ pub struct NewOperation {
 }
 
 impl NewOperation {
-    pub(super) fn check_action(&self) -> Result<(), Error> {
+    /// The first operation of the primitive with the same action and role.
+    fn counterpart(&self, primitive: Resource<'_>) -> Option<NodeId> {
+        let key = (self.action.as_str(), self.options.value("role").map(role::primary));
+        primitive.operations().find(|old| (old.name(), old.role()) == key).map(Operation::node)
+    }
+
+    fn check_action(&self) -> Result<(), Error> {
         if self.action.contains('=') {
             return Err(Error::failed(OperationReport::InvalidAction { action: self.action.clone() }));
         }
@@ -50,7 +56,7 @@ impl NewOperation {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Mode {
+enum Mode {
     /// Append the operation. A second operation for the same purpose must be forced.
     Add,
     /// Insert it where the replaced operation was.
@@ -79,7 +85,28 @@ pub fn add_operation(env: &mut Env<'_>, resource: &str, new: &NewOperation) -> R
     })
 }
 
-pub(super) fn insert(
+/// Stores an operation in place of its counterpart, or else at the end. An action without options changes nothing.
+pub(super) fn put(
+    env: &mut Env<'_>,
+    doc: &mut Document,
+    primitive: NodeId,
+    metadata: &Metadata,
+    new: &NewOperation,
+) -> Result<(), Error> {
+    new.check_action()?;
+    if new.options.is_empty() {
+        return Ok(());
+    }
+
+    let old = Resource::at(doc, primitive).and_then(|resource| new.counterpart(resource));
+    let mode = Mode::Replace { before: old.and_then(|old| doc.next_sibling(old)) };
+    if let Some(old) = old {
+        doc.remove(old);
+    }
+    insert(env, doc, primitive, metadata, new, mode)
+}
+
+fn insert(
     env: &mut Env<'_>,
     doc: &mut Document,
     primitive: NodeId,

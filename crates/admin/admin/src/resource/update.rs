@@ -1,8 +1,8 @@
 //! Changing the parameters, meta attributes and operations of a resource in one step.
 
 use cib_model::nvset::SetKind;
-use cib_model::resource::{Kind, Operation, Resource};
-use cib_model::{Pairs, find, nvset, role};
+use cib_model::resource::{Kind, Resource};
+use cib_model::{Pairs, find, nvset};
 use xml::{Document, NodeId};
 
 use super::meta::{MetaReport, has_values};
@@ -41,6 +41,16 @@ pub struct Update {
     pub wait: Wait,
 }
 
+impl Update {
+    fn write_sets(&self, doc: &mut Document, primitive: NodeId) {
+        for (kind, pairs) in [(SetKind::Instance, &self.parameters), (SetKind::Meta, &self.meta)] {
+            nvset::update(doc, primitive, kind, &Vec::from_iter(pairs.iter()));
+        }
+        // The CIB that pcs produces has this element even if it is empty.
+        find::child_or_new(doc, primitive, "operations");
+    }
+}
+
 /// # Errors
 /// If validation fails or the change is refused.
 pub fn update(env: &mut Env<'_>, request: &Update) -> Result<(), Error> {
@@ -58,7 +68,8 @@ pub fn update(env: &mut Env<'_>, request: &Update) -> Result<(), Error> {
                 if has_values(&request.meta) {
                     env.warn(UpdateReport::MetaNotValidated { is_fence_device: resource.is_fence_device() });
                 }
-                update_primitive(env, doc, node, &metadata, request)
+                request.write_sets(doc, node);
+                request.operations.iter().try_for_each(|new| operation::put(env, doc, node, &metadata, new))
             }
             Kind::Clone => {
                 let meta = check_clone(env, resource, request)?;
@@ -119,34 +130,4 @@ fn check_parameters(env: &mut Env<'_>, primitive: Resource<'_>, request: &Update
         reports.extend(self_validation::validate(env, &metadata, id, Some(&before), &after, enforce).0);
     }
     env.settle(Reports(reports)).map(|()| metadata)
-}
-
-fn update_primitive(
-    env: &mut Env<'_>,
-    doc: &mut Document,
-    node: NodeId,
-    metadata: &Metadata,
-    request: &Update,
-) -> Result<(), Error> {
-    nvset::update(doc, node, SetKind::Instance, &request.parameters.iter().collect::<Vec<_>>());
-    nvset::update(doc, node, SetKind::Meta, &request.meta.iter().collect::<Vec<_>>());
-    find::child_or_new(doc, node, "operations");
-    for new in &request.operations {
-        new.check_action()?;
-        if new.options.is_empty() {
-            continue;
-        }
-        let role = new.options.value("role").map(role::primary).unwrap_or_default();
-        let is_replaced =
-            |old: &Operation<'_>| old.name() == new.action && old.role().unwrap_or_default() == role;
-        let old = Resource::at(doc, node)
-            .and_then(|primitive| primitive.operations().find(is_replaced))
-            .map(Operation::node);
-        let before = old.and_then(|old| doc.next_sibling(old));
-        if let Some(old) = old {
-            doc.remove(old);
-        }
-        operation::insert(env, doc, node, metadata, new, operation::Mode::Replace { before })?;
-    }
-    Ok(())
 }

@@ -49,6 +49,21 @@ pub struct Allowed {
     pub operations: bool,
 }
 
+impl Allowed {
+    /// The error for a term that this context does not allow.
+    fn refusal(self, term: &Condition) -> Option<Report> {
+        let keywords = match term {
+            Condition::Defined { .. } | Condition::Compare { .. } if !self.attributes => {
+                "Keywords 'defined', 'not_defined', 'eq', 'ne', 'gte', 'gt', 'lte' and 'lt'"
+            }
+            Condition::Resource { .. } if !self.resources => "Keyword 'resource'",
+            Condition::Operation { .. } if !self.operations => "Keyword 'op'",
+            _ => return None,
+        };
+        Some(Report::new(RuleReport::NotAllowed { keywords }))
+    }
+}
+
 const DURATION_PARTS: &[&str] = &["years", "months", "weeks", "days", "hours", "minutes", "seconds"];
 
 /// The parts of a date specification with their ranges. Years are unbounded.
@@ -67,61 +82,59 @@ const DATE_PARTS: &[(&str, Option<(u32, u32)>)] = &[
 
 /// The errors in a condition.
 pub fn check(condition: &Condition, allowed: Allowed) -> Reports {
+    let terms = terms(condition);
     let mut issues = Reports::default();
-    let mut forbidden = Vec::new();
-    walk(condition, allowed, &mut issues, &mut forbidden);
-    let mut said = std::collections::BTreeSet::new();
-    forbidden.retain(|words| said.insert(*words));
-    for words in forbidden {
-        issues.push(Report::new(RuleReport::NotAllowed { keywords: words }));
+    for term in terms.iter().filter(|term| allowed.refusal(term).is_none()) {
+        check_literals(term, &mut issues);
+    }
+
+    for refusal in terms.iter().filter_map(|term| allowed.refusal(term)) {
+        if !issues.0.contains(&refusal) {
+            issues.push(refusal);
+        }
     }
     issues
 }
 
-fn walk(condition: &Condition, allowed: Allowed, issues: &mut Reports, forbidden: &mut Vec<&'static str>) {
+/// The operands of all `and` and `or`, from left to right. How they are combined does not affect their validity.
+fn terms(condition: &Condition) -> Vec<&Condition> {
     match condition {
-        Condition::All(parts) | Condition::Any(parts) => {
-            parts.iter().for_each(|part| walk(part, allowed, issues, forbidden));
-        }
-        Condition::Defined { .. } | Condition::Compare { .. } if !allowed.attributes => {
-            forbidden.push("Keywords 'defined', 'not_defined', 'eq', 'ne', 'gte', 'gt', 'lte' and 'lt'");
-        }
-        Condition::Defined { .. } => {}
-        Condition::Compare { kind, value, .. } => {
-            let (valid, name, hint) = match kind.as_deref() {
-                Some("integer") => (value.parse::<i64>().is_ok(), "integer", "an integer"),
-                Some("number") => {
-                    (value.parse().is_ok_and(f64::is_finite), "number", "a floating-point number")
-                }
-                Some("version") => {
-                    let is_part = |part: &str| !part.is_empty() && part.chars().all(|c| c.is_ascii_digit());
-                    (value.split('.').all(is_part), "version", "a version number (e.g. 1, 1.2, 1.23.45, ...)")
-                }
-                _ => return,
-            };
-            if !valid {
-                issues.push(invalid(&format!("{name} attribute"), value, hint));
-            }
-        }
+        Condition::All(parts) | Condition::Any(parts) => parts.iter().flat_map(terms).collect(),
+        term => vec![term],
+    }
+}
+
+/// Checks the numbers and dates in a term, which the parser accepts as arbitrary words.
+fn check_literals(term: &Condition, issues: &mut Reports) {
+    match term {
+        Condition::Compare { kind: Some(kind), value, .. } => issues.extend(type_mismatch(kind, value)),
         Condition::Before(date) | Condition::After(date) => {
             moment(date, issues);
         }
         Condition::InRange { start, end, duration } => {
-            let dates = [start, end].map(|date| date.as_ref().and_then(|date| moment(date, issues)));
-            if let ([Some(from), Some(until)], Some(start), Some(end)) = (dates, start, end)
-                && from >= until
+            let bounds = [start, end]
+                .map(|date| date.as_ref().and_then(|date| Some((moment(date, issues)?, date.clone()))));
+            if let [Some((start_s, since)), Some((end_s, until))] = bounds
+                && end_s <= start_s
             {
-                issues.push(Report::new(RuleReport::EmptyRange { since: start.clone(), until: end.clone() }));
+                issues.push(Report::new(RuleReport::EmptyRange { since, until }));
             }
-            if !duration.is_empty() {
-                check_duration(duration, issues);
-            }
+            check_duration(duration, issues);
         }
         Condition::DateSpec(parts) => check_parts(parts, issues),
-        Condition::Resource { .. } if !allowed.resources => forbidden.push("Keyword 'resource'"),
-        Condition::Operation { .. } if !allowed.operations => forbidden.push("Keyword 'op'"),
-        Condition::Resource { .. } | Condition::Operation { .. } => {}
+        _ => {}
     }
+}
+
+fn type_mismatch(kind: &str, value: &str) -> Option<Report> {
+    let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
+    let expected = match kind {
+        "integer" if value.parse::<i64>().is_err() => "an integer",
+        "number" if !value.parse().is_ok_and(f64::is_finite) => "a floating-point number",
+        "version" if !value.split('.').all(is_digits) => "a version number (e.g. 1, 1.2, 1.23.45, ...)",
+        _ => return None,
+    };
+    Some(invalid(&format!("{kind} attribute"), value, expected))
 }
 
 /// The date in Unix time.
