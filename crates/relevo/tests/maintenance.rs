@@ -326,6 +326,31 @@ fn a_bad_update_spares_the_intact_node_and_can_be_corrected() {
 }
 
 #[test]
+fn a_run_tolerates_old_problems_and_fails_at_a_new_one() {
+    let Some(c) = pair("rolling-problems") else { return };
+    add_app(&c);
+    for line in [
+        "pcs stonith update power pcmk_host_list=nodo1.example.com",
+        "pcs resource create manual ocf:pacemaker:Dummy meta is-managed=false",
+        "pcs resource create web ocf:pacemaker:Dummy clone",
+        "pcs resource ban web-clone nodo2.example.com",
+        "pcs resource meta app resource-stickiness=0 && crm_resource --wait",
+    ] {
+        c.ok("nodo1", line);
+    }
+    c.until("the gap is known", |c| {
+        c.run("nodo1", "relevo status --json").1.contains("\"kind\": \"unfenceable")
+    });
+    c.ok("nodo1", "relevo rolling --restart --dry-run");
+
+    // The command damages only the last node, so no later drain would notice it.
+    let work = "--allow-stop web --timeout 15 --run 'hostname | grep nodo2 || rm -r /run/app'";
+    fails(&c, &format!("{ROLLING} {work}"), "app has no node to fail over to (start failed on nodo1");
+    assert_eq!(progress(&c)["done"][0], "nodo2.example.com");
+    c.ok("nodo2", "test -e /run/app/state");
+}
+
+#[test]
 fn a_restart_moves_nothing_until_that_is_accepted() {
     const MOVE: &str = "app moves from nodo1.example.com to nodo2.example.com";
     let Some(c) = pair("rolling-accept") else { return };

@@ -13,6 +13,7 @@ mod replicas;
 mod rolling;
 mod run;
 mod strays;
+mod tolerance;
 mod view;
 mod watch;
 

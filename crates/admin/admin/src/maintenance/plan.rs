@@ -7,7 +7,7 @@ use super::hosts::Hosts;
 use super::inquiry::Topic;
 use super::record::Record;
 use super::view::View;
-use super::{drain, preview, replicas, strays};
+use super::{drain, preview, replicas, strays, tolerance};
 use crate::{Env, Error, reports};
 
 reports! {
@@ -19,6 +19,7 @@ reports! {
             "the run needs a second node in service, and cannot tell which of {} may return; run 'relevo drain NODE --undo' for one",
             nodes.join(", ")
         ),
+        Tolerated { problem: String } = Other("Before the run, {problem}"),
         Undecided { reason: String } = Other("This is checked again when the drained node has returned: {reason}"),
         WouldChange { changes: Vec<String> } = Other(
             "This version's scheduler would change services, so the run will stop in maintenance mode until you accept that: {}",
@@ -113,7 +114,10 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
     }
     let (drained, serving): (Vec<_>, Vec<_>) =
         view.members().into_iter().partition(|node| view.is_in_standby(node));
-    view.require_healthy(&drained)?;
+    view.require_healthy(&drained, |it| tolerance::is_tolerable(&view, it))?;
+    for problem in tolerance::problems(&view) {
+        env.warn(PlanReport::Tolerated { problem: problem.to_string() });
+    }
 
     let returning = drained.first().filter(|_| request.drains() && serving.len() < 2).cloned();
     let view = match &returning {

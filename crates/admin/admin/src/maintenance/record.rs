@@ -3,6 +3,8 @@
 //! Users other than root may be able to write the CIB. The record therefore has only a digest of the work: what runs on a node,
 //! and whether the node reboots, always comes from the administrator's command line.
 
+use std::collections::BTreeSet;
+
 use cib_model::nvset::{self, NvSet};
 use serde::{Deserialize, Serialize};
 use xml::Document;
@@ -81,6 +83,8 @@ pub struct Record {
     pub(super) unaccepted: Vec<String>,
     #[serde(default)]
     pub(super) accepted: Vec<String>,
+    /// The keys of the tolerable problems with which the run began.
+    pub(super) known_problems: Option<BTreeSet<String>>,
 }
 
 fn set(cib: &Document) -> Option<NvSet<'_>> {

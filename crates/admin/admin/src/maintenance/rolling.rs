@@ -7,7 +7,7 @@ use super::lock::Lock;
 use super::replicas::Replicas;
 use super::run::{self, Conclude, Run, report_leftovers};
 use super::view::View;
-use super::{Plan, Record, Request, Restart, Step, drain};
+use super::{Plan, Record, Request, Restart, Step, drain, tolerance};
 use crate::procedure::wait;
 use crate::{Env, Error, ForceFlag, reports};
 
@@ -42,7 +42,7 @@ pub fn start(env: &mut Env<'_>, request: &Request, plan: &Plan, conclude: Conclu
 
     let lock = drain::lock(env)?;
     let view = View::load(env)?;
-    view.require_healthy(&plan.drained)?;
+    view.require_healthy(&plan.drained, |it| tolerance::is_tolerable(&view, it))?;
     let record = Record {
         started_ms: now_ms(),
         done: Vec::new(),
@@ -59,6 +59,7 @@ pub fn start(env: &mut Env<'_>, request: &Request, plan: &Plan, conclude: Conclu
         returning: plan.returning.clone(),
         unaccepted: Vec::new(),
         accepted: Vec::new(),
+        known_problems: Some(tolerance::keys(&view)),
     };
     record.write(env, None)?;
     Run::new(env, request, record, lock, conclude)?.finish(env)

@@ -17,7 +17,7 @@ use super::preview::{self, set_maintenance};
 use super::replicas::{self, Replicas};
 use super::view::View;
 use super::watch::Watch;
-use super::{Obstacle, Record, Request, Restart, Step, strays};
+use super::{Obstacle, Record, Request, Restart, Step, strays, tolerance};
 use crate::procedure::{Goal, wait};
 use crate::{Env, Error, procedure, reports};
 
@@ -49,6 +49,7 @@ reports! {
             resources.join(", ")
         ),
         Down { problem: String } = Other("A service is down: {problem}"),
+        Remains { problem: String } = Other("A problem remains: {problem}"),
         MayAccept = Other("To accept these changes, add --accept-changes to 'relevo rolling resume'"),
         OwnReboot = Other(
             "This node now reboots and returns to service by itself. For the result: journalctl -u relevo-rolling"
@@ -75,6 +76,9 @@ pub(super) fn report_leftovers(env: &mut Env<'_>) {
     let Ok(view) = View::load(env) else { return };
     for problem in view.outages().filter(|problem| problem.level == Level::Down) {
         env.warn(RunReport::Down { problem: problem.to_string() });
+    }
+    for problem in tolerance::problems(&view) {
+        env.warn(RunReport::Remains { problem: problem.to_string() });
     }
     if view.state.config.options.maintenance_mode {
         env.warn(RunReport::StaysInMaintenance);
@@ -274,7 +278,7 @@ impl<'a> Run<'a> {
     }
 
     fn require_recovered(&self, view: &View) -> Result<(), Error> {
-        view.require_healthy(&self.record.drained)?;
+        view.require_healthy(&self.record.drained, |it| tolerance::is_tolerated(view, &self.record, it))?;
         Ok(Replicas::of(view).require_recovery_of(&self.record.replicas)?)
     }
 

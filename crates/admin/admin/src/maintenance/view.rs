@@ -72,9 +72,21 @@ impl View {
         !Resource::find(&self.cib, id).is_some_and(is_auxiliary)
     }
 
-    /// The problems that are worse than a lack of redundancy.
+    /// Whether the resource of a problem is unmanaged, apart from the cluster's maintenance mode.
+    pub fn is_unmanaged(&self, problem: &Problem) -> bool {
+        let Some(id) = &problem.resource else { return false };
+        let mut instances = self.state.resources().filter(|(it, _)| it.configured_id().as_str() == id);
+        !self.state.config.options.maintenance_mode && instances.all(|(_, own)| !own.managed)
+    }
+
+    /// The problems that are worse than a lack of redundancy. An unmanaged resource that is down without a failure does not
+    /// count, because the cluster has not stopped it and will not start it.
     pub fn outages(&self) -> impl Iterator<Item = &Problem> {
-        self.health.problems.iter().filter(|problem| problem.level > Level::Degraded)
+        self.health.problems.iter().filter(|problem| match problem.reason {
+            _ if problem.level <= Level::Degraded => false,
+            Reason::NotRunning | Reason::NoPrimary => problem.detail.is_some() || !self.is_unmanaged(problem),
+            _ => true,
+        })
     }
 
     /// The resources that have an outage.
@@ -109,7 +121,11 @@ impl View {
     }
 
     /// The `drained` nodes may be in standby, with the loss of redundancy that follows from it.
-    pub fn require_healthy(&self, drained: &[String]) -> Result<(), Error> {
+    pub fn require_healthy(
+        &self,
+        drained: &[String],
+        is_tolerated: impl Fn(&Problem) -> bool,
+    ) -> Result<(), Error> {
         if self.state.config.options.maintenance_mode {
             return Err(Obstacle::InMaintenance.into());
         }
@@ -117,13 +133,10 @@ impl View {
         let has_standby = drained.iter().any(|node| self.is_in_standby(node));
         let is_excused =
             |it: &Problem| has_standby && it.level == Level::Degraded && it.origin == Origin::Expected;
-        // The prediction of each drain judges these, with the exceptions that the administrator has allowed.
-        let is_predicted = |it: &Problem| {
-            it.reason == Reason::NoFailover && (it.origin == Origin::Fault || it.detail.is_some())
-        };
-        if self.health.problems.iter().any(|it| it.level > Level::Ok && !is_excused(it) && !is_predicted(it))
-        {
-            return Err(Obstacle::Unhealthy { summary: self.health.summary() }.into());
+        let mut health = self.health.clone();
+        health.problems.retain(|it| it.level > Level::Ok && !is_excused(it) && !is_tolerated(it));
+        if !health.problems.is_empty() {
+            return Err(Obstacle::Unhealthy { summary: health.summary() }.into());
         }
 
         for node in self.members() {
