@@ -405,6 +405,37 @@ fn a_node_returns_only_when_that_disturbs_nothing() {
 }
 
 #[test]
+fn a_daemon_that_ends_after_its_start_returns_to_the_intact_node() {
+    const DRAIN: &str = "relevo drain nodo2.example.com";
+    /// The daemon ends a second after each start.
+    const DAMAGE: &str = "touch /run/damaged; while test -e /run/damaged; do sleep 0.1; \
+         test -e /run/recorder-web && sleep 1 && rm /run/recorder-web; done >/dev/null 2>&1 </dev/null & true";
+    let Some(c) = cluster_with_recorder("short-lived") else { return };
+    c.ok("nodo2", DAMAGE);
+
+    let text = "primitive web Recorder op monitor interval=2\nlocation home web 50: nodo2.example.com";
+    fails(&c, &format!("echo '{text}' | relevo apply - --yes"), "web");
+    c.ok("nodo1", &format!("{DRAIN} && test -e /run/recorder-web"));
+
+    fails(&c, &format!("{DRAIN} --undo"), "drained again");
+    c.ok("nodo1", "test -e /run/recorder-web");
+
+    c.ok("nodo1", "pcs constraint location web prefers nodo1.example.com=100");
+    c.ok("nodo1", &format!("{DRAIN} --undo"));
+    fails(&c, "relevo drain nodo1.example.com", "was undone");
+    c.ok("nodo1", "test -e /run/recorder-web");
+
+    c.ok("nodo2", "rm /run/damaged; crm_standby -l reboot -v on");
+    c.until("nodo2 is in standby", |c| c.ok("nodo1", "crm_mon -1").contains("standby"));
+    fails(&c, &format!("{DRAIN} --undo --timeout 10"), "until its reboot");
+    c.ok("nodo1", "crm_standby -N nodo2.example.com -l reboot -D");
+
+    c.ok("nodo1", &format!("{DRAIN} && pcs resource ban web nodo1.example.com && crm_resource --wait"));
+    c.ok("nodo2", "touch /run/fail-start");
+    fails(&c, &format!("{DRAIN} --undo"), "start failed");
+}
+
+#[test]
 fn enabled_units_are_named() {
     let Some(c) = cluster("units", 2) else { return };
     c.ok("nodo1", "pcs resource create daemon systemd:pcsd meta is-managed=false --force --disabled");

@@ -20,6 +20,8 @@ use crate::{Env, Error, verify};
 const ROUNDS_MAX: usize = 5;
 /// Agents publish their attributes with a delay, which is 5 s for `ping` by default.
 const ATTRIBUTE_DELAY_S: u64 = 6;
+const IN_MAINTENANCE: &str = "Resources may stop or move when maintenance mode ends; \
+                              'pcs property set maintenance-mode=false --dry-run' shows which.";
 
 #[derive(Debug)]
 pub struct Effects {
@@ -28,6 +30,7 @@ pub struct Effects {
     conditions: Vec<String>,
     /// The resources that are expected to be down afterwards.
     unavailable: BTreeSet<String>,
+    is_in_maintenance: bool,
 }
 
 impl Effects {
@@ -36,11 +39,14 @@ impl Effects {
         let failed = |error: what_if::Error| forecast::failed(&error);
         let trial = simulate(before, after, to_stop).map_err(failed)?;
 
-        let unavailable = View::new(trial.cib().clone(), Default::default())?.unavailable();
+        let view = View::new(trial.cib().clone(), Default::default())?;
+        let unavailable = view.unavailable();
+        let is_in_maintenance = view.state.config.options.maintenance_mode;
+
         let detours = trial.detours();
         let outlook = trial.finish(Scenario::default()).map_err(failed)?;
         let conditions = attributes::conditions(before, after, &outlook.found.changes);
-        Ok(Effects { outlook, detours, conditions, unavailable })
+        Ok(Effects { outlook, detours, conditions, unavailable, is_in_maintenance })
     }
 
     pub fn lines(&self) -> Vec<String> {
@@ -51,6 +57,9 @@ impl Effects {
                 .map(|(id, node)| format!("{id} runs on {node} for a moment, and is stopped there.")),
         );
         lines.extend_from_slice(&self.conditions);
+        if self.is_in_maintenance {
+            lines.push(IN_MAINTENANCE.into());
+        }
         lines
     }
 
@@ -64,13 +73,17 @@ impl Effects {
         let settle_s = if self.conditions.is_empty() { 0 } else { ATTRIBUTE_DELAY_S };
         let goal = Goal { statement: "the services work as planned".into(), timeout_s, settle_s };
 
-        let mut watch = Watch::begin(env, &self.unavailable)?;
-        procedure::verify(env, &goal, |env| {
+        let mut excused = self.unavailable.clone();
+        excused.extend(View::load(env)?.flapping_except(&self.outlook.found.changes));
+
+        let mut watch = Watch::begin(env, &excused)?;
+        let view = procedure::verify(env, &goal, |env| {
             if signals.and_then(SignalFd::next_signal).is_some() {
                 return Err(Unmet::Failed(Error::failed(ApplyReport::WaitInterrupted)));
             }
-            Ok(watch.observe(env)?.health)
-        })
+            watch.observe(env)
+        })?;
+        Ok(watch.await_monitors(env, view, &self.outlook.found.changes, timeout_s)?.health)
     }
 }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use cib_model::resource::Resource;
-use simulate::what_if::{self, Outlook, Scenario};
-use snapshot::health::Origin;
+use simulate::what_if::{self, Change, Outlook, Scenario};
+use snapshot::health::{Origin, Reason};
 use xml::Document;
 
 use super::inquiry::{self, Topic};
@@ -13,7 +13,7 @@ use super::view::View;
 use super::watch::Watch;
 use super::{Obstacle, strays};
 use crate::node::{self, Mode, Nodes, SetMode};
-use crate::procedure::{self, Goal, wait};
+use crate::procedure::{self, Goal, Unmet, wait};
 use crate::resource::forecast;
 use crate::store::MemoryStore;
 use crate::{Env, Error, Paths, Report, Wait, planned_stops, reports};
@@ -36,6 +36,12 @@ reports! {
         Undoing { node: String } = Other("The drain has taken a service down, so {node} returns to service"),
         Undone { node: String, reason: String } = Other(
             "the drain of {node} was undone: {reason}. Repair the cause, and clear the failure with 'pcs resource cleanup'"
+        ),
+        DrainingAgain { node: String } = Other("The return of {node} has taken a service down, so it is drained again"),
+        InMaintenance { node: String } = Other("{node} is still in maintenance mode; 'pcs node unmaintenance {node}' ends it"),
+        OtherStandby { node: String } = Other(
+            "{node} is still in standby. If that was set until its reboot, run 'crm_standby -N {node} -l reboot -D'; if an \
+             operation with on-fail=standby has failed, run 'pcs resource cleanup'"
         ),
         Returned { node: String, health: String } = Other("{node} is in service. The cluster is {health}."),
     }
@@ -72,9 +78,12 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
         }
     }
 
-    for text in predict(&view, &node, &excused)?.lines() {
+    let outlook = predict(&view, &node, &excused)?;
+    for text in outlook.lines() {
         env.info(DrainReport::Effect { text });
     }
+    excused.extend(view.flapping_except(&outlook.found.changes));
+
     if view.keeps_quorum_without(&node) == Some(false) {
         env.warn(DrainReport::LastVote { node: node.clone() });
     }
@@ -93,6 +102,7 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
         excused: &excused,
         timeout_s: request.timeout_s,
         settle_s: 0,
+        monitored: &outlook.found.changes,
         is_untouched,
     };
     let outcome = withdrawal.run(env);
@@ -110,6 +120,8 @@ pub(super) struct Withdrawal<'a> {
     pub excused: &'a BTreeSet<String>,
     pub timeout_s: u64,
     pub settle_s: u64,
+    /// The changes after which the next monitor must pass.
+    pub monitored: &'a [Change],
     /// No work has begun on the node. Otherwise it stays in standby, because it may be unfit for service.
     pub is_untouched: bool,
 }
@@ -122,17 +134,21 @@ impl Withdrawal<'_> {
 
         let statement = format!("the services work without {node}");
         let goal = Goal { statement, timeout_s: self.timeout_s, settle_s: self.settle_s };
-        match procedure::verify(env, &goal, |env| {
-            Ok(watch.observe(env)?.require_drained(node, self.excused)?)
-        }) {
+        let drained = procedure::verify(env, &goal, |env| {
+            let view = watch.observe(env)?;
+            view.require_drained(node, self.excused)?;
+            Ok(view)
+        });
+
+        match drained.and_then(|view| watch.await_monitors(env, view, self.monitored, self.timeout_s)) {
             Err(error)
                 if self.is_untouched
-                    && watch.has_outage()
+                    && !watch.affected().is_empty()
                     && procedure::attempt(env, |env| self.undo(env)) =>
             {
                 Err(Error::failed(DrainReport::Undone { node: node.into(), reason: error.to_string() }))
             }
-            outcome => outcome,
+            outcome => outcome?.require_drained(node, self.excused),
         }
     }
 
@@ -142,19 +158,29 @@ impl Withdrawal<'_> {
         env.info(DrainReport::Undoing { node: self.node.into() });
         set_standby(env, self.node, false)?;
 
-        let timeout_s = self.timeout_s.clamp(RECOVERY_MIN_S, RECOVERY_MAX_S);
-        let goal = Goal { statement: "the services work again".into(), timeout_s, settle_s: 0 };
         procedure::attempt(env, |env| {
-            let health = procedure::verify(env, &goal, |env| {
-                let view = View::when_idle(env)?;
-                view.require_no_outage(self.excused)?;
-                Ok(view.health.summary())
-            })?;
+            let health = await_recovery(env, self.excused, self.timeout_s)?;
             env.info(DrainReport::Returned { node: self.node.into(), health });
             Ok(())
         });
         Ok(())
     }
+}
+
+/// Waits for the services after a change has been undone, and returns the health.
+fn await_recovery(env: &mut Env<'_>, excused: &BTreeSet<String>, timeout_s: u64) -> Result<String, Error> {
+    let timeout_s = timeout_s.clamp(RECOVERY_MIN_S, RECOVERY_MAX_S);
+    let goal = Goal { statement: "the services work again".into(), timeout_s, settle_s: 0 };
+    procedure::verify(env, &goal, |env| {
+        let view = View::when_idle(env)?;
+        // Only an administrator can release a resource that a failed operation has blocked.
+        let is_blocked = view.outages().any(|it| {
+            let counts = it.resource.as_ref().is_some_and(|id| !excused.contains(id));
+            counts && it.reason == Reason::Unconfirmed && view.is_unmanaged(it)
+        });
+        view.require_no_outage(excused).map_err(if is_blocked { Unmet::Failed } else { Unmet::NotYet })?;
+        Ok(view.health.summary())
+    })
 }
 
 /// The cluster restarts a resource whose live migration loses its purpose halfway. Other actions are not awaited, because a
@@ -172,8 +198,8 @@ fn await_migrations(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<Vie
 /// Probes a node, ends its standby, and waits until the cluster has reacted.
 ///
 /// # Errors
-/// If a stray copy of a resource cannot be stopped safely, the node is not in service after the timeout, or its return takes a
-/// service down.
+/// If a stray copy of a resource cannot be stopped safely, the node is not in service after the timeout, or a service that has
+/// waited for it does not start. If its return takes a service down, in which case it is drained again where that is safe.
 pub fn undo_drain(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<(), Error> {
     let _lock = lock(env)?;
     let node = node_name(&View::load(env)?, node)?;
@@ -186,17 +212,54 @@ pub fn undo_drain(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<(), E
         strays::probe_clones(env, &view, &node)?;
     }
 
-    let excused = view.unavailable();
+    // Without a prediction the node still returns, because it may be what the cluster lacks.
+    let down_before = view.unavailable();
+    let mut excused = down_before.clone();
+    let mut changes = Vec::new();
+    if let Ok((outlook, after)) = simulate(&view, |env| set_standby(env, &node, false)) {
+        excused = &down_before & &after.unavailable();
+        changes = outlook.found.changes;
+    }
+    excused.extend(view.flapping_except(&changes));
+
     let mut watch = Watch::begin(env, &excused)?;
     set_standby(env, &node, false)?;
 
     let goal = Goal { statement: format!("the services work with {node}"), timeout_s, settle_s: 0 };
-    let health = procedure::verify(env, &goal, |env| {
-        let view = watch.observe(env)?;
-        view.require_in_service(&node)?;
-        Ok(view.health.summary())
-    })?;
-    env.info(DrainReport::Returned { node, health });
+    let returned = procedure::verify(env, &goal, |env| require_returned(watch.observe(env)?, &node));
+    let outcome = returned.and_then(|view| watch.await_monitors(env, view, &changes, timeout_s));
+    if outcome.is_err() && view.is_in_standby(&node) && !watch.affected().is_subset(&down_before) {
+        procedure::attempt(env, |env| drain_again(env, &node, &(&down_before | &excused), timeout_s));
+    }
+
+    env.info(DrainReport::Returned { node, health: outcome?.health.summary() });
+    Ok(())
+}
+
+fn require_returned(view: View, node: &str) -> Result<View, Unmet> {
+    view.require_online(node)?;
+    if view.node(node)?.maintenance {
+        return Err(Unmet::Failed(Error::failed(DrainReport::InMaintenance { node: node.into() })));
+    }
+    if view.is_in_standby(node) {
+        return Err(Unmet::Failed(Error::failed(DrainReport::OtherStandby { node: node.into() })));
+    }
+    Ok(view)
+}
+
+/// Fails without a change unless the services are predicted to work without the node.
+fn drain_again(
+    env: &mut Env<'_>,
+    node: &str,
+    excused: &BTreeSet<String>,
+    timeout_s: u64,
+) -> Result<(), Error> {
+    predict(&View::load(env)?, node, excused)?;
+    env.info(DrainReport::DrainingAgain { node: node.into() });
+    set_standby(env, node, true)?;
+
+    await_recovery(env, excused, timeout_s)?;
+    env.info(DrainReport::StaysInStandby { node: node.into() });
     Ok(())
 }
 

@@ -13,6 +13,8 @@ pub const CALL: &str = "relevo_maintenance";
 pub const FIELD: &str = "question";
 /// An answer may include the stops of several resources.
 pub const TIMEOUT_S: u64 = 600;
+/// The limit of a question that runs no agent.
+const QUICK_TIMEOUT_S: u64 = 20;
 
 reports! {
     enum InquiryReport {
@@ -89,7 +91,10 @@ pub(super) fn ask_anyhow(env: &mut Env<'_>, node: &str, topic: Topic) -> Result<
 }
 
 fn ask_pcsd(env: &mut Env<'_>, question: &Question) -> Option<Answer> {
+    env.request_timeout_s = QUICK_TIMEOUT_S;
     if question.topic != Topic::EnabledUnits {
+        // If packets to pcsd are dropped, the long limit would delay the attempt over SSH by minutes.
+        ask_pcsd(env, &Question { topic: Topic::EnabledUnits, ..question.clone() })?;
         env.request_timeout_s = TIMEOUT_S;
     }
     let hosts = host::find_all(env.paths, std::slice::from_ref(&question.node)).ok()?;

@@ -58,6 +58,7 @@ reports! {
             "{resource} has a negative promotion score on {node}, so it may not be replicating there; repair it, or give \
              --allow-unpromotable {resource} if that score is normal"
         ),
+        Unmonitored = Other("the next monitor is not yet due"),
         Busy = Other("the cluster is still running actions"),
     }
 }

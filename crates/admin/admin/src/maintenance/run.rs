@@ -313,6 +313,7 @@ impl<'a> Run<'a> {
                 timeout_s: self.request.timeout_s,
                 // This node may be the last intact one, and a service may fail only some seconds after its start.
                 settle_s: if changes.iter().any(|it| !it.to.is_empty()) { self.request.settle_s } else { 0 },
+                monitored: &[],
                 is_untouched: self.record.step == Step::Withdraw
                     && !self.record.drained.iter().any(|it| it == node),
             };

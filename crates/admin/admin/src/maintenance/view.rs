@@ -6,6 +6,7 @@ use cib_model::resource::Resource;
 use cib_model::vip::Part;
 use scheduler::ClusterState;
 use scheduler::observed::NodeState;
+use simulate::what_if::Change;
 use snapshot::health::{Facts, Health, Level, Origin, Problem, Reason};
 use xml::Document;
 
@@ -92,6 +93,14 @@ impl View {
     /// The resources that have an outage.
     pub fn unavailable(&self) -> BTreeSet<String> {
         self.outages().filter_map(|problem| problem.resource.clone()).collect()
+    }
+
+    /// The resources that keep failing already, and that these changes do not affect.
+    pub fn flapping_except(&self, changes: &[Change]) -> Vec<String> {
+        let problems = self.health.problems.iter().chain(&self.health.accepted);
+        let flapping = problems.filter(|it| matches!(it.reason, Reason::Flapping { .. }));
+        let ids = flapping.filter_map(|it| it.resource.clone());
+        ids.filter(|id| changes.iter().all(|it| it.resource != *id)).collect()
     }
 
     pub fn outages_except(&self, excused: &BTreeSet<String>) -> Vec<String> {

@@ -3,11 +3,15 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use cib_model::resource::Resource;
+use cib_model::text::interval_ms;
+use cib_model::vip::Part;
+use simulate::what_if::Change;
 use snapshot::health::Problem;
 
 use super::Obstacle;
 use super::view::View;
-use crate::procedure::Unmet;
+use crate::procedure::{self, Goal, Unmet};
 use crate::resource::{self, FailCount};
 use crate::{Env, Error};
 
@@ -15,6 +19,23 @@ use crate::{Env, Error};
 const GRACE: Duration = Duration::from_secs(20);
 /// After this many failures of one operation on one node, the cluster is in a loop, and may never become idle.
 const FAILURES_MAX: i64 = 3;
+/// A command does not wait for a monitor with a longer interval.
+const INTERVAL_MAX: Duration = Duration::from_secs(10);
+/// How long a monitor gets to run and to record a failure.
+const MONITOR_TIME: Duration = Duration::from_secs(1);
+/// These agents leave no process that could end after a successful start.
+const PASSIVE_AGENTS: &[&str] = &[
+    "IPaddr",
+    "IPaddr2",
+    "IPv6addr",
+    "IPsrcaddr",
+    "Route",
+    "Filesystem",
+    "ping",
+    "attribute",
+    "Dummy",
+    "Stateful",
+];
 
 pub(crate) struct Watch<'a> {
     /// The resources that may be down.
@@ -22,7 +43,10 @@ pub(crate) struct Watch<'a> {
     first_counts: Vec<FailCount>,
     last_counts: Vec<FailCount>,
     down_since: Option<Instant>,
-    has_failed: bool,
+    /// Since when no failure and no outage has been seen.
+    working_since: Option<Instant>,
+    /// The resources that the last observation has found failing repeatedly, or down while nothing was in flight.
+    affected: BTreeSet<String>,
 }
 
 impl<'a> Watch<'a> {
@@ -33,18 +57,48 @@ impl<'a> Watch<'a> {
             first_counts: counts.clone(),
             last_counts: counts,
             down_since: None,
-            has_failed: false,
+            working_since: None,
+            affected: BTreeSet::new(),
         })
     }
 
-    /// Whether the last observation found a service that keeps failing, or that is down while nothing is in flight.
-    pub fn has_outage(&self) -> bool {
-        self.has_failed || self.down_since.is_some()
+    pub fn affected(&self) -> &BTreeSet<String> {
+        &self.affected
+    }
+
+    /// Waits for the next monitor of the services that these changes have started, because a daemon with a wrong configuration
+    /// often ends just after its start has succeeded.
+    pub fn await_monitors(
+        &mut self,
+        env: &mut Env<'_>,
+        view: View,
+        changes: &[Change],
+        timeout_s: u64,
+    ) -> Result<View, Error> {
+        let started = changes.iter().filter(|it| !it.to.is_empty() && !self.excused.contains(&it.resource));
+        let intervals = started.filter_map(|it| monitor_interval(Resource::find(&view.cib, &it.resource)?));
+        let Some(interval) = intervals.max() else { return Ok(view) };
+
+        // Unlike the goal's own settling time, this period does not begin again with every unrelated transition.
+        let period = interval + MONITOR_TIME;
+        let goal = Goal {
+            statement: format!("they keep working for {} s", period.as_secs()),
+            timeout_s: timeout_s.saturating_add(period.as_secs()),
+            settle_s: 0,
+        };
+        procedure::verify(env, &goal, |env| {
+            let view = self.observe(env)?;
+            if self.working_since.get_or_insert_with(Instant::now).elapsed() < period {
+                return Err(Unmet::NotYet(Obstacle::Unmonitored.into()));
+            }
+            Ok(view)
+        })
     }
 
     /// The state of the cluster, once it is idle and the services work.
     pub fn observe(&mut self, env: &mut Env<'_>) -> Result<View, Unmet> {
         let down_since = self.down_since.take();
+        self.affected.clear();
         self.require_no_new_failure(env)?;
 
         let view = View::when_idle(env)?;
@@ -54,6 +108,9 @@ impl<'a> Watch<'a> {
         if outages.is_empty() {
             return Ok(view);
         }
+
+        self.working_since = None;
+        self.affected.extend(outages.iter().filter_map(|it| it.resource.clone()));
 
         let down_since = self.down_since.insert(down_since.unwrap_or_else(Instant::now));
         let has_failed_operation = outages.iter().any(|it| it.detail.is_some() && !it.is_failed_check());
@@ -69,11 +126,28 @@ impl<'a> Watch<'a> {
         let risen = self.last_counts.iter().filter(|it| increase(it, &previous) > 0);
         let Some(worst) = risen.max_by_key(|it| increase(it, &self.first_counts)) else { return Ok(()) };
 
-        self.has_failed = increase(worst, &self.first_counts) >= FAILURES_MAX;
+        self.working_since = None;
         let FailCount { resource, node, operation, .. } = worst.clone();
         let error = Obstacle::KeepsFailing { resource, node, operation }.into();
-        Err(if self.has_failed { Unmet::Failed(error) } else { Unmet::NotYet(error) })
+        if increase(worst, &self.first_counts) < FAILURES_MAX {
+            return Err(Unmet::NotYet(error));
+        }
+
+        self.affected.insert(worst.resource.clone());
+        Err(Unmet::Failed(error))
     }
+}
+
+/// The longest interval of a resource's monitors that is worth waiting for.
+fn monitor_interval(resource: Resource<'_>) -> Option<Duration> {
+    let is_passive = PASSIVE_AGENTS.contains(&resource.agent().kind.as_str());
+    if is_passive || resource.is_fence_device() || Part::by_agent(resource).is_some() {
+        return None;
+    }
+
+    let monitors = resource.operations().filter(|it| it.is_monitor() && it.is_enabled());
+    let intervals = monitors.map(|it| Duration::from_millis(interval_ms(it.interval()).into()));
+    intervals.filter(|it| !it.is_zero() && *it <= INTERVAL_MAX).max()
 }
 
 /// An infinite count is left out, because the cluster does not try that node again.
