@@ -436,6 +436,17 @@ fn a_daemon_that_ends_after_its_start_returns_to_the_intact_node() {
 }
 
 #[test]
+fn the_first_result_of_a_check_is_awaited() {
+    let Some(c) = cluster("first-result", 2) else { return };
+    c.ok("nodo1", "relevo vip add --yes 172.31.0.101 --gateway 172.31.0.1");
+
+    // The renamed check publishes its attribute only after a delay, as it does after a restart of Pacemaker.
+    let output =
+        c.ok("nodo1", "relevo export | sed s/vip-gateway/vip-router/g | relevo apply - --prune --yes");
+    assert!(output.contains("The cluster is ok"), "{output}");
+}
+
+#[test]
 fn enabled_units_are_named() {
     let Some(c) = cluster("units", 2) else { return };
     c.ok("nodo1", "pcs resource create daemon systemd:pcsd meta is-managed=false --force --disabled");

@@ -7,7 +7,7 @@ use cib_model::resource::Resource;
 use cib_model::text::interval_ms;
 use cib_model::vip::Part;
 use simulate::what_if::Change;
-use snapshot::health::Problem;
+use snapshot::health::{Origin, Problem};
 
 use super::Obstacle;
 use super::view::View;
@@ -113,7 +113,10 @@ impl<'a> Watch<'a> {
         self.affected.extend(outages.iter().filter_map(|it| it.resource.clone()));
 
         let down_since = self.down_since.insert(down_since.unwrap_or_else(Instant::now));
-        let has_failed_operation = outages.iter().any(|it| it.detail.is_some() && !it.is_failed_check());
+        // A check without a result has a detail too, but is no fault.
+        let has_failed_operation = outages
+            .iter()
+            .any(|it| it.origin == Origin::Fault && it.detail.is_some() && !it.is_failed_check());
         let error = Obstacle::Outage { problems: outages.iter().map(ToString::to_string).collect() }.into();
         if has_failed_operation || down_since.elapsed() >= GRACE {
             return Err(Unmet::Failed(error));
