@@ -85,3 +85,24 @@ fn each_node_runs_the_command_for_its_role_without_waiting() {
     await_calls("nodo1", "master backup master");
     await_calls("nodo2", "backup master backup stop backup");
 }
+
+#[test]
+fn the_imported_scripts_of_one_role_do_not_wait_for_each_other() {
+    const FILE: &str = r#"vrrp_instance front {
+        interface eth0
+        virtual_ipaddress { 172.31.0.101 }
+        notify_backup "/bin/sh -c 'until test -e /run/second; do sleep 0.2; done; exit 7'" root
+        notify "/bin/sh -c 'touch /run/second'" root
+    }"#;
+    let Some(c) = cluster_over("vip-together", 2, PATIENT) else { return };
+    c.ok(
+        "nodo1",
+        &format!("cat >/run/k.conf <<'END'\n{FILE}\nEND\nrelevo vip import /run/k.conf --apply --yes"),
+    );
+
+    c.until("the failure of the first script is logged", |c| {
+        super::NODES.iter().any(|node| {
+            c.run(node, "grep 'has failed.*exit status 7' /var/log/pacemaker/pacemaker.log").0 == 0
+        })
+    });
+}

@@ -423,8 +423,7 @@ impl Draft {
         request.tracked.sort();
         request.tracked.dedup();
         request.add_checks(self.checks);
-        request.notify =
-            self.notify.iter().filter_map(|(role, all)| Some((*role, in_sequence(all)?))).collect();
+        request.notify = self.notify.iter().map(|(role, all)| (*role, together(all))).collect();
 
         let mut service = Service {
             priority: self.priority.unwrap_or(DEFAULT_PRIORITY),
@@ -442,13 +441,15 @@ impl Draft {
     }
 }
 
-fn in_sequence(commands: &[CommandLine]) -> Option<String> {
-    let mut lines: Vec<String> = commands.iter().map(ToString::to_string).collect();
-    if lines.len() > 1 {
-        Some(format!("sh -c {}", base::shell::quote(&lines.join("; "))))
-    } else {
-        lines.pop()
+/// Starts all commands at once, as keepalived does. One that waited for a slow one could run after those of the next role.
+fn together(commands: &[CommandLine]) -> String {
+    if let [command] = commands {
+        return command.to_string();
     }
+
+    let starts: Vec<String> = commands.iter().map(|command| format!("{command} & set -- $* $!")).collect();
+    let script = format!("{}; e=0; for p; do wait $p || e=$?; done; exit $e", starts.join("; "));
+    format!("sh -c {}", base::shell::quote(&script))
 }
 
 /// A check with keepalived's defaults.
