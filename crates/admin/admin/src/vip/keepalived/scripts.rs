@@ -29,10 +29,12 @@ const ACTIONS: [&str; 12] = [
 const PRINTERS: [&str; 6] = ["echo", "printf", "print", "logger", "log", "mail"];
 /// The words that may precede a command.
 const PREFIXES: [&str; 7] = ["if", "then", "else", "do", "export", "local", "readonly"];
+/// Other separators of statements, the pattern with which grep does not find itself, and the ends of an awk program.
+const SPELLINGS: [(&str, &str); 5] = [("&&", ";"), ("||", ";"), ("[k]", "k"), (";}'", "}'"), ("; }'", "}'")];
 /// Where a program without a path is looked for.
 const DIRECTORIES: [&str; 4] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
 /// How many files are read for one command.
-const MAX_FILES: usize = 32;
+const MAX_FILES: usize = 64;
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
     let is_separator = |character: char| !character.is_alphanumeric() && !"./_-".contains(character);
@@ -43,8 +45,16 @@ fn file_name(word: &str) -> &str {
     word.rsplit('/').next().unwrap_or(word)
 }
 
+/// The commands whose output the shell inserts into this text.
+fn substitutions(text: &str) -> impl Iterator<Item = &str> {
+    let in_parentheses = text.split("$(").skip(1).filter_map(|rest| rest.split(')').next());
+    in_parentheses.chain(text.split('`').skip(1).step_by(2))
+}
+
 #[derive(Default)]
 struct Search {
+    /// The directory of the script that is being read.
+    directory: Option<String>,
     /// The variables that hold the name or the process id of keepalived.
     aliases: BTreeSet<String>,
     /// The files that are named, each with whether it is certainly run.
@@ -58,6 +68,8 @@ impl Search {
             let mut own = words(command).skip_while(|word| PREFIXES.contains(word)).peekable();
             if own.peek().is_some_and(|program| !PRINTERS.contains(&file_name(program))) {
                 all.extend(own);
+            } else {
+                all.extend(substitutions(command).flat_map(words));
             }
         }
         let Some(&first) = all.first() else { return false };
@@ -75,6 +87,16 @@ impl Search {
             }
         }
 
+        // A script finds its neighbours through `cd`, `dirname` or a variable.
+        let scripts = all.iter().filter(|word| word.ends_with(".sh") || word.ends_with(".py"));
+        for name in scripts.map(|word| word.trim_start_matches(['.', '/'])) {
+            if let Some(path) = self.directory.as_ref().map(|directory| format!("{directory}/{name}"))
+                && self.paths.iter().all(|(known, _)| *known != path)
+            {
+                self.paths.push((path, true));
+            }
+        }
+
         let is_directory = |word: &str| ["/etc/keepalived", "/var/log/keepalived"].contains(&word);
         let is_target = |word: &&str| {
             TARGETS.contains(&file_name(word)) && !is_directory(word) || self.aliases.contains(*word)
@@ -82,6 +104,8 @@ impl Search {
         if !all.iter().any(is_target) {
             return false;
         }
+        let mut read = all.iter().skip_while(|word| **word != "read").skip(1);
+        self.aliases.extend(read.find(|word| !word.starts_with('-')).map(ToString::to_string));
         match all[..] {
             ["for", name, ..] => self.aliases.insert(name.into()),
             _ => statement.contains(&format!("{first}=")) && self.aliases.insert(first.into()),
@@ -97,11 +121,14 @@ impl Search {
         for (index, line) in text.lines().enumerate().filter(|(_, line)| !line.trim_start().starts_with('#'))
         {
             joined += line.split(" #").next().unwrap_or_default();
-            if line.ends_with('\\') {
+            if line.trim_end().ends_with(['\\', '|']) {
                 continue;
             }
 
-            let statements = std::mem::take(&mut joined).replace("&&", ";").replace("||", ";");
+            let mut statements = std::mem::take(&mut joined);
+            for (spelling, plain) in SPELLINGS {
+                statements = statements.replace(spelling, plain);
+            }
             if statements.split(';').any(|statement| self.is_control(statement)) {
                 return Some(index + 1);
             }
@@ -124,6 +151,7 @@ fn place_of_control(command: &CommandLine, files: Files<'_>) -> Option<String> {
 
     for index in 0..MAX_FILES {
         let (path, is_run) = search.paths.get(index)?.clone();
+        search.directory = path.rsplit_once('/').map(|(directory, _)| directory.into());
         // The survey reports a program that is missing.
         for (_, text) in files(&path).unwrap_or_default() {
             let is_script = (is_run || text.starts_with("#!"))

@@ -102,18 +102,39 @@ fn a_script_is_refused_only_if_it_controls_keepalived() {
         "pid=$(cat /run/keepalived.pid); kill $pid",
         "UNIT=keepalived; service ${UNIT} restart",
         "ps ax | grep keepalived | cut -c1-6 | xargs kill",
+        "ps -ef | grep [k]eepalived | awk '{print $2;}' | xargs kill",
+        "echo `systemctl stop keepalived`",
+        "logger \"result: $(service keepalived stop)\"",
+        "pgrep keepalived | while read -r p; do kill $p; done",
         "subprocess.run(['systemctl', 'stop', 'keepalived'])",
     ] {
         assert!(is_refused(script), "{script}");
     }
     for script in [
         "# systemctl stop keepalived",
+        "echo \"$(date) `hostname`: please restart keepalived\"",
         "logger -t keepalived 'cannot start nginx'",
         "systemctl start nginx >>/var/log/keepalived.log",
         "systemctl start nginx 2>&1 | logger -t keepalived",
         "/etc/keepalived/nginx.sh restart",
     ] {
         assert!(!is_refused(script), "{script}");
+    }
+}
+
+#[test]
+fn a_script_beside_the_check_is_examined() {
+    let host = Host { name: "a".into(), config_id: "a".into(), script_user: None };
+    let text = instance("track_script { s }") + "vrrp_script s {\n script /k/check\n}\n";
+
+    for check in [". $(dirname $0)/end.sh", "cd /k; ./end.sh"] {
+        let files = |path: &str| match path {
+            "/k/check" => Ok(vec![(path.into(), check.into())]),
+            "/k/end.sh" => Ok(vec![(path.into(), "pidof keepalived |\n xargs kill".into())]),
+            _ => Ok(Vec::new()),
+        };
+        let translation = Translation::of("/k/main".as_ref(), &text, &host, &files).unwrap();
+        assert!(translation.refusals().any(|one| one.to_string().contains("line 2 of /k/end.sh")), "{check}");
     }
 }
 
