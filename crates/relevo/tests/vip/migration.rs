@@ -124,7 +124,8 @@ fn the_takeover_needs_one_cluster_and_keeps_the_holder_and_its_role() {
     assert!(status != 0 && text.contains("Allow UDP port 5405") && text.contains("were undone"), "{text}");
     c.ok("nodo2", "nft delete table inet f && rm /run/claimed");
 
-    c.ok("nodo1", &import);
+    let hang_up = "timeout 90 sh -c 'until grep -q \"stop keepalived.*nodo2\" /run/out; do sleep 0.05; done' && kill -HUP $!";
+    c.ok("nodo1", &format!("{import} >/run/out 2>&1 & {hang_up} && wait $! || ! cat /run/out"));
     await_on(&c, IP, "nodo2");
     for (node, calls) in [("nodo1", "backup stop backup\n"), ("nodo2", "backup master stop master\n")] {
         c.until(&format!("{node} has run: {calls}"), |c| c.ok(node, "xargs </run/calls") == calls);

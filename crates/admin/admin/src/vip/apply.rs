@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use cib_model::resource::Resource;
 use cib_model::vip::{self, CheckResult, Level, Part};
 use cib_model::{Pairs, find, id, nodes, status};
+use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
 use xml::Document;
 
 use super::edit::{Edit, EditReport};
@@ -147,6 +148,9 @@ fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
         Step::Recheck { request, indexes, nodes } => recheck(env, request, indexes, nodes),
         Step::Delete(ids) => resource::delete(env, &Delete { ids: ids.clone(), ..Delete::default() }),
         Step::StopKeepalived { nodes, addresses, .. } => {
+            // An abrupt end would now leave nobody serving, and the session may itself use one of the addresses. The signals
+            // stay blocked until the command exits, and each remaining step has a time limit.
+            let _ = SignalFd::new(&[SIGINT, SIGHUP, SIGTERM]);
             keepalived::control(env, nodes, Control::Stop(addresses.clone()))
         }
         Step::AwaitKeepalivedExit(nodes) => keepalived::control(env, nodes, Control::AwaitExit),
