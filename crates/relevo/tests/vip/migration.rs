@@ -136,6 +136,28 @@ fn the_takeover_needs_one_cluster_and_keeps_the_holder_and_its_role() {
 }
 
 #[test]
+fn the_roles_restart_what_the_stop_script_has_stopped() {
+    if !has_keepalived() {
+        return;
+    }
+    let Some(c) = web_hosts("vip-stop-script") else { return };
+    let file = KEEPALIVED
+        .replace("/usr/bin/touch /run/master", "/bin/rm -f /run/sick")
+        .replace("notify_fault \"/bin/rm -f /run/master", "notify_stop \"/usr/bin/touch /run/sick");
+    on_both(
+        &c,
+        &format!("cat >/run/k.conf <<'END'\n{file}\nEND\n/usr/sbin/keepalived --vrrp -f /run/k.conf"),
+    );
+    await_on(&c, IP, "nodo2");
+
+    c.ok("nodo1", &format!("relevo vip import /run/k.conf {NEW_CLUSTER} --apply --yes"));
+    await_on(&c, IP, "nodo2");
+
+    c.ok("nodo2", "test ! -e /run/sick && touch /run/sick");
+    c.until("the check applies", |c| !has(c, "nodo1", IP) && !has(c, "nodo2", IP));
+}
+
+#[test]
 fn the_legacy_layout_is_converted_without_a_restart() {
     let Some(c) = cluster_over("vip-legacy", 2, PATIENT) else { return };
     c.ok(

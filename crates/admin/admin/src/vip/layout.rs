@@ -68,6 +68,8 @@ pub(super) struct Layout<'a> {
     pub is_unit_running: bool,
     /// The indexes of the required checks that pass on some nodes only.
     pub role_checks: Vec<usize>,
+    /// The indexes of the required checks that keepalived's stop script may break, and the script for a role repair.
+    pub postponed_checks: Vec<usize>,
     /// The legacy virtual IP that is being converted. Its resources keep their parameters, whatever `wanted` says.
     pub converted: Option<&'a VirtualIp<'a>>,
 }
@@ -84,6 +86,10 @@ pub(super) struct Changes {
     pub main: Vec<Edit>,
     /// New commands for the roles. They begin when the addresses are in place, and keepalived's own scripts have ended.
     pub roles: Vec<Edit>,
+    /// The constraints for [`Layout::postponed_checks`]. Any earlier, they would turn each role into a fault.
+    pub postponed: Vec<Edit>,
+    /// The ids of the virtual IP and of the check, for each of those checks.
+    pub postponed_checks: Vec<(String, String)>,
     pub obsolete: Vec<String>,
     /// Taking over a running service. It is last, because undoing it would stop the service.
     pub adoption: Vec<Edit>,
@@ -95,6 +101,7 @@ struct WantedCheck {
     parameters: Pairs,
     is_required: bool,
     tests_role: bool,
+    is_postponed: bool,
 }
 
 /// The parts of a virtual IP that nothing else needs, including those left over after its address was deleted.
@@ -229,7 +236,14 @@ impl Layout<'_> {
             .set("configured", &list(places().filter(|place| place.is_configured).filter_map(interface)));
         parameters.set("network", &list(places().filter(|place| place.is_in_network).map(ip)));
         parameters.set("announce", &list(places().map(ip)));
-        WantedCheck { part: Part::Check, suffix: "link", parameters, is_required: true, tests_role: false }
+        WantedCheck {
+            part: Part::Check,
+            suffix: "link",
+            parameters,
+            is_required: true,
+            tests_role: false,
+            is_postponed: false,
+        }
     }
 
     fn service_check(&self, index: usize, wanted: &TimedCheck) -> WantedCheck {
@@ -248,6 +262,7 @@ impl Layout<'_> {
             parameters,
             is_required: wanted.is_required,
             tests_role: self.role_checks.contains(&index),
+            is_postponed: self.postponed_checks.contains(&index),
         }
     }
 
@@ -266,6 +281,7 @@ impl Layout<'_> {
             parameters,
             is_required: false,
             tests_role: false,
+            is_postponed: false,
         })
     }
 }
@@ -455,7 +471,7 @@ impl Builder<'_> {
             return self.edit(Edit::Create(primitive));
         }
 
-        let edits = self.create_later(primitive, first_tie)?;
+        let edits = self.make_later(Some(primitive), first_tie)?;
         self.changes.adoption.extend(edits);
         Ok(())
     }
@@ -532,7 +548,14 @@ impl Builder<'_> {
                 self.changes.role_checks.push(id.clone());
             }
             self.ensure(primitive)?;
+
+            let first_tie = self.ties.len();
             self.follow(&id, check.is_required)?;
+            if check.is_postponed {
+                let edits = self.make_later(None, first_tie)?;
+                self.changes.postponed.extend(edits);
+                self.changes.postponed_checks.push((layout.id.into(), id));
+            }
         }
 
         if let Some(node) = &layout.preferred {
@@ -673,14 +696,14 @@ impl Builder<'_> {
         }
 
         primitive.parameters.0.retain(|(_, value)| !value.is_empty());
-        let edits = self.create_later(primitive, first_tie)?;
+        let edits = self.make_later(Some(primitive), first_tie)?;
         self.changes.roles.extend(edits);
         Ok(())
     }
 
     /// The edits for a resource of a later stage, and for the ties from this index on.
-    fn create_later(&mut self, primitive: Primitive, first_tie: usize) -> Result<Vec<Edit>, Error> {
-        let mut edits = vec![Edit::Create(primitive)];
+    fn make_later(&mut self, primitive: Option<Primitive>, first_tie: usize) -> Result<Vec<Edit>, Error> {
+        let mut edits = Vec::from_iter(primitive.map(Edit::Create));
         edits.extend(self.ties.drain(first_tie..).map(|(id, tie)| Edit::Constrain { id, tie }));
         for edit in &edits {
             edit.apply(self.cib)?;

@@ -17,7 +17,7 @@ use super::layout::{Changes, Layout, Placed};
 use super::manage::{self, node_named};
 use super::request::{Address, TimedCheck, Wanted, is_gateway};
 use super::survey::{self, Problem, Question, Survey};
-use super::{Request, Step, fast, new_cluster};
+use super::{Request, Role, Step, fast, new_cluster};
 use crate::cluster::conf::{self, Nameless};
 use crate::remote::{self, Host};
 use crate::report::common;
@@ -241,6 +241,7 @@ impl Planner {
             has_fencing: self.has_fencing,
             is_unit_running: surveys.iter().all(|(_, survey)| survey.is_unit_active),
             role_checks: role_checks(&wanted, &surveys),
+            postponed_checks: self.postponed_checks(&id, &wanted, &surveys),
             converted: existing.as_ref().filter(|_| self.is_conversion),
         };
         layout.build(&mut self.cib, &mut self.changes)?;
@@ -290,8 +291,24 @@ impl Planner {
         }
 
         self.notes.push(format!("{id} stays on {holder}, where keepalived has it."));
-        self.holders.push(Holder { id: id.into(), node: holder.clone(), addresses });
+        self.holders.push(Holder {
+            id: id.into(),
+            node: holder.clone(),
+            addresses,
+            postponed_checks: Vec::new(),
+        });
         Ok(())
+    }
+
+    /// A check that fails somewhere already is not among them, because that node must stay at fault.
+    fn postponed_checks(&self, id: &str, wanted: &Wanted<'_>, surveys: &Surveys) -> Vec<usize> {
+        if !wanted.request.notify.contains_key(&Role::Stop)
+            || self.holders.iter().all(|holder| holder.id != id)
+        {
+            return Vec::new();
+        }
+        let required = (0..wanted.checks.len()).filter(|index| wanted.checks[*index].is_required);
+        required.filter(|index| failures(surveys, *index).is_empty()).collect()
     }
 
     /// Names what a new virtual IP would get, but a conversion leaves alone because it restarts nothing.
@@ -444,8 +461,17 @@ impl Planner {
     }
 
     pub fn finish(mut self) -> Plan {
-        let Changes { preparation, new_checks, role_checks, mut main, roles, obsolete, adoption } =
-            self.changes;
+        let Changes {
+            preparation,
+            new_checks,
+            role_checks,
+            mut main,
+            roles,
+            postponed,
+            postponed_checks,
+            obsolete,
+            adoption,
+        } = self.changes;
         let mut steps = self.first;
         if !preparation.is_empty() {
             steps.extend(preparation.into_iter().map(Step::Edit));
@@ -453,7 +479,10 @@ impl Planner {
         }
 
         let pin_id = |holder: &Holder| format!("{}{}-takeover", vip::CONSTRAINT_PREFIX, holder.id);
-        for holder in &self.holders {
+        for holder in &mut self.holders {
+            let own = postponed_checks.iter().filter(|(id, _)| *id == holder.id);
+            holder.postponed_checks = own.map(|(_, check)| check.clone()).collect();
+
             let tie = Tie::Pin { resource: holder.id.clone(), node: holder.node.clone() };
             main.push(Edit::Constrain { id: pin_id(holder), tie });
         }
@@ -468,6 +497,7 @@ impl Planner {
         steps.extend(started(roles));
         steps.extend(self.rechecks);
         steps.extend(verification);
+        steps.extend(postponed.into_iter().map(Step::Edit));
         steps.extend(self.holders.iter().map(|holder| Step::Edit(Edit::Unconstrain(pin_id(holder)))));
 
         if !obsolete.is_empty() {

@@ -23,6 +23,7 @@ fn add(cib: &mut Document, request: &Request) -> Changes {
         has_fencing: false,
         is_unit_running: true,
         role_checks: Vec::new(),
+        postponed_checks: Vec::new(),
         converted: None,
     };
     let mut changes = Changes::default();

@@ -32,6 +32,8 @@ pub struct Holder {
     pub(in crate::vip) id: String,
     pub(in crate::vip) node: String,
     pub(in crate::vip) addresses: Vec<IpAddr>,
+    /// The required checks that apply only after the takeover.
+    pub(in crate::vip) postponed_checks: Vec<String>,
 }
 
 pub(in crate::vip) fn control(env: &mut Env<'_>, nodes: &[String], control: Control) -> Result<(), Error> {
@@ -58,6 +60,19 @@ pub(in crate::vip) fn await_master(
 }
 
 impl Holder {
+    /// One passed attempt is enough, because a holder keeps its addresses while the results are counted.
+    fn require_postponed_checks(&self, cib: &Document) -> Result<(), Error> {
+        let mut checks = self.postponed_checks.iter();
+        let Some(reason) = checks.find_map(|check| CheckResult::read(cib, &self.node, check).reason) else {
+            return Ok(());
+        };
+        Err(Error::failed(HandoverReport::Unhealthy {
+            id: self.id.clone(),
+            node: self.node.clone(),
+            problems: reason.into(),
+        }))
+    }
+
     fn require_place(&self, found: &[(String, Inspection)]) -> Result<(), Unmet> {
         for ip in &self.addresses {
             let has_it = |inspection: &Inspection| inspection.addresses.contains(ip);
@@ -117,6 +132,7 @@ pub(in crate::vip) fn verify_holders(
         let found = inspect(env, nodes)?;
         for holder in holders {
             holder.require_place(&found)?;
+            holder.require_postponed_checks(&cib)?;
         }
         Ok(require_health(&cib, nodes, holders)?)
     })?;

@@ -252,7 +252,8 @@ impl Takeover {
 
         let mut plan = planner.finish();
         if runs_stop_script {
-            plan.notes.push("keepalived runs its stop scripts when it ends. After them, each node runs the script for its role.".into());
+            plan.notes.push("keepalived runs its stop scripts when it ends. After them, each node runs the script for its role. \
+                             If a stop script stops a service that no other script starts, remove it and reload keepalived first.".into());
         }
         Ok(plan)
     }
