@@ -1,6 +1,6 @@
 //! The network watcher: faults that all nodes share, second holders, routes, and its own failure.
 
-use super::{NODES, PATIENT, UPLINK, await_listed, await_on, has, on_both};
+use super::{NODES, PATIENT, UPLINK, await_listed, await_on, calls, has, on_both};
 use crate::common::{Cluster, cluster_over};
 
 const IP: &str = "172.31.0.101";
@@ -37,6 +37,31 @@ fn a_fault_moves_the_addresses_only_to_a_better_node() {
 
     c.ok("nodo1", "pcs node standby");
     await_on(&c, IP, "nodo2");
+}
+
+#[test]
+fn an_address_that_no_node_can_have_does_not_disturb_the_others() {
+    const IPV6: &str =
+        "echo 0 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6 && ip addr add fd00::1/64 dev eth0 nodad";
+    let Some(c) = cluster_over("vip-partial", 2, PATIENT) else { return };
+    on_both(&c, &format!("{UPLINK} && {IPV6}"));
+    c.ok("nodo1", &format!("relevo vip add fd00::100 {IP} 10.1.0.100 --yes && relevo vip move vip nodo1"));
+    let before = calls(&c, "vip-address");
+
+    for (count, node) in [(1, "nodo2"), (2, "nodo1")] {
+        c.ok(node, "ip link del eth1 && echo 1 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6");
+        await_listed(&c, "eth1 does not exist", count);
+    }
+    // The new monitor runs at once.
+    c.ok("nodo1", "pcs resource update vip op monitor interval=1s");
+    assert_eq!(calls(&c, "vip-address"), before);
+
+    c.ok("nodo1", "pcs node standby && crm_resource --wait");
+    await_on(&c, IP, "nodo2");
+
+    c.ok("nodo2", &format!("{UPLINK} && {IPV6}"));
+    await_on(&c, "fd00::100", "nodo2");
+    await_on(&c, "10.1.0.100", "nodo2");
 }
 
 #[test]

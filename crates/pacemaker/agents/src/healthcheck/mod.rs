@@ -120,6 +120,14 @@ pub(crate) fn is_watched(ip: std::net::IpAddr) -> bool {
     process::announced_addresses().contains(&ip)
 }
 
+/// Whether the link check of this address reports a fault that leaves another of its addresses working.
+pub(crate) fn is_partly_working(ip: std::net::IpAddr) -> bool {
+    let Ok(state) = network::Interfaces::read() else { return false };
+    let mut checks =
+        Duty::Link.all().into_values().filter_map(|parameters| Network::read(&parameters).ok()?);
+    checks.any(|check| check.works_without(ip, &state))
+}
+
 pub(crate) fn is_known_to_run(id: &str) -> bool {
     network_watcher::is_doing(Duty::Link, id) || Process::of(id).is_working()
 }

@@ -105,6 +105,14 @@ impl Network {
         Err(Fault { cause, impairment: self.has_working_carrier(state).then_some(Impairment::NoOwnAddress) })
     }
 
+    /// Whether this check reports a fault, and has a working address besides `ip`.
+    pub fn works_without(&self, ip: IpAddr, state: &Interfaces) -> bool {
+        let others = self.announced.iter().filter(|other| **other != ip);
+        let mut links =
+            others.flat_map(|other| state.with_address(*other).chain(state.in_network_of(*other)));
+        self.announced.contains(&ip) && self.verify(state).is_err() && links.any(Link::is_running)
+    }
+
     fn failed_interface(&self, state: &Interfaces) -> Option<String> {
         for name in self.interfaces.iter().chain(&self.configured) {
             match state.named(name) {

@@ -21,7 +21,7 @@ use place::Place;
 pub use place::contains;
 use sys::rtnl::{Address, AddressOptions, Link, Rtnl};
 
-use crate::healthcheck::is_watched;
+use crate::healthcheck::{is_partly_working, is_watched};
 use crate::{Agent, Outcome, Parameters};
 
 pub const AGENT: Agent = Agent {
@@ -135,7 +135,32 @@ pub fn run(action: &Task, parameters: &Parameters) -> Outcome {
         Task::Other(name) if &**name == "announce" => return announce::rest(&mut kernel, &config),
         other => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("unsupported action '{other}'")),
     };
-    result.unwrap_or_else(|outcome| outcome)
+    let outcome = result.unwrap_or_else(|outcome| outcome);
+
+    let should_run = *action == Task::Start || *action == Task::Monitor && !parameters.is_probe();
+    if should_run && outcome.exit != OcfExit::OK && is_left_to_link_check(&mut kernel, &config) {
+        return Outcome::of(OcfExit::OK);
+    }
+    outcome
+}
+
+/// Whether the node has no place for one of several addresses of `relevo vip`. The link check reports that, and moves them
+/// if another node is better. A failure of this resource would stop the others, or move them at each retry.
+///
+/// Once the place is back, the monitor fails, and the cluster adds the address.
+fn is_left_to_link_check(kernel: &mut Rtnl, config: &Config) -> bool {
+    if !is_watched(config.ip) {
+        return false;
+    }
+
+    let has_place =
+        place::find(kernel, config).is_ok_and(|place| config.ip.is_ipv4() || has_ipv6(&place.link));
+    !has_place && is_partly_working(config.ip)
+}
+
+fn has_ipv6(link: &Link) -> bool {
+    let setting = std::fs::read_to_string(format!("/proc/sys/net/ipv6/conf/{}/disable_ipv6", link.name));
+    setting.is_ok_and(|value| value.trim() == "0")
 }
 
 fn failed(what: &str) -> impl Fn(sys::Errno) -> Outcome {
