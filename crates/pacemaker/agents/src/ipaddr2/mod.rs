@@ -84,6 +84,13 @@ fn foreign(parameters: &Parameters) -> Option<String> {
 fn is_on_infiniband(config: &Config) -> bool {
     /// Length of an IP-over-InfiniBand hardware address (RFC 4391).
     const ADDRESS_BYTES: usize = 20;
+
+    // This is asked several times for each action, and listing the interfaces costs as much as the action itself.
+    let modules = std::path::Path::new("/sys/module");
+    if modules.exists() && !modules.join("ib_ipoib").exists() {
+        return false;
+    }
+
     let is_infiniband = |link: &Link| link.mac.len() == ADDRESS_BYTES;
     let Ok(mut kernel) = Rtnl::open() else { return false };
     kernel.links().is_ok_and(|links| links.iter().any(is_infiniband))
