@@ -175,6 +175,26 @@ fn the_legacy_layout_is_converted_without_a_restart() {
     await_listed(&c, ": healthy", 2);
     c.ok("nodo1", "relevo vip move old nodo1 && pcs resource meta old resource-stickiness=999999");
 
+    c.ok("nodo1", "pcs cluster cib >/run/legacy.xml");
+    let prefer = "constraint location old rule constraint-id=old-prefer score=900 \
+                  '#uname eq nodo1.example.com and old-link eq 1000 and old-check eq 1000";
+    for (edit, is_refused, words) in [
+        ("constraint delete old-check-score", true, "old-check-score was deleted"),
+        ("constraint location add old-prefer old nodo1.example.com 900", true, "old-prefer was changed"),
+        (&format!("{prefer} and date-spec hours=2-4'"), true, "old-prefer was changed"),
+        (&format!("{prefer}'"), false, "score=900"),
+        ("resource update old-link check=/bin/true", false, "interval_ms=9500"),
+    ] {
+        c.ok("nodo1", &format!("pcs {edit}"));
+        let (status, text) = c.run("nodo1", "relevo vip convert --dry-run");
+        assert!((status != 0) == is_refused && text.contains(words), "{edit}: {text}");
+        c.ok(
+            "nodo1",
+            "relevo vip convert --dry-run --force && pcs cluster cib-push /run/legacy.xml --config",
+        );
+    }
+    await_listed(&c, ": healthy", 2);
+
     let before = calls(&c, "old");
     let parameters = || c.ok("nodo1", "cibadmin -Q -o resources | grep '<nvpair'");
     let tuned = parameters();

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use agents::healthcheck::{DEFAULT_TIMEOUT_MS, stable_attribute};
+use agents::healthcheck::{DEFAULT_TIMEOUT_MS, TIMES_MS, stable_attribute};
 use agents::vip_hook;
 use agents::vip_notify::{self, Role};
 use cib_model::resource::{Kind, Resource};
@@ -176,7 +176,9 @@ impl Layout<'_> {
 
     /// How long an interface must be down before the address moves.
     pub fn hold(&self) -> Millis {
-        if let Some(link) = self.converted_checks().find(|check| is_link_check(*check)) {
+        // The administrator may have given the link check a further subject. The new one then inherits its hold time.
+        let links = self.converted_checks().filter(|check| check.parameter("interface").is_some());
+        if let Some(link) = links.max_by_key(|check| is_link_check(*check)) {
             let timing = TimedCheck::timing_of(link);
             return Millis(timing.interval.0.saturating_mul(timing.fall.saturating_sub(1)));
         }
@@ -227,7 +229,8 @@ impl Layout<'_> {
         let ip = |place: &Placed| place.address.ip.to_string();
 
         // The kernel's event is the first failure, and the check one interval later is the second.
-        let mut parameters = self.timed(self.hold(), 2, default_rise(self.hold()));
+        let interval = Millis(self.hold().0.clamp(*TIMES_MS.start(), *TIMES_MS.end()));
+        let mut parameters = self.timed(interval, 2, default_rise(interval));
         parameters.set(
             "interface",
             &list(places().filter_map(interface).chain(self.wanted.request.tracked.clone())),

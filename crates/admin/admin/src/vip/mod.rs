@@ -5,6 +5,7 @@
 //! [`cib_model::vip`] reads a virtual IP back.
 
 mod apply;
+mod conversion;
 mod edit;
 mod fast;
 pub mod keepalived;

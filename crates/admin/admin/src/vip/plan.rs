@@ -17,7 +17,7 @@ use super::layout::{Changes, Layout, Placed};
 use super::manage::{self, node_named};
 use super::request::{Address, TimedCheck, Wanted, is_gateway};
 use super::survey::{self, Problem, Question, Survey};
-use super::{Request, Role, Step, fast, new_cluster};
+use super::{Request, Role, Step, conversion, fast, new_cluster};
 use crate::cluster::conf::{self, Nameless};
 use crate::remote::{self, Host};
 use crate::report::common;
@@ -86,8 +86,11 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
 pub fn plan_conversion(env: &mut Env<'_>) -> Result<Plan, Error> {
     let mut planner = Planner::new(env, &[])?;
     planner.is_conversion = true;
-    let requests: Vec<_> =
-        vip::all(&planner.cib).iter().filter(|vip| vip.is_legacy).map(Request::of).collect();
+    let mut legacy = vip::all(&planner.cib);
+    legacy.retain(|vip| vip.is_legacy);
+    env.settle(Reports(legacy.iter().flat_map(|vip| conversion::lost_edits(vip).0).collect()))?;
+
+    let requests: Vec<_> = legacy.iter().map(Request::of).collect();
     for mut request in requests {
         // The administrator may have ended the fast token timeout by hand.
         request.is_fast &= fast::is_in_effect(planner.conf.as_ref());
