@@ -70,8 +70,16 @@ const KEEP_ALIVE: Duration = Duration::from_secs(5);
 /// The open connections by address and port, with the time of their last response.
 static CONNECTIONS: Mutex<BTreeMap<(String, u16), (Connection, Instant)>> = Mutex::new(BTreeMap::new());
 /// The runtime that owns the connections.
-static RUNTIME: LazyLock<std::io::Result<Runtime>> =
-    LazyLock::new(|| tokio::runtime::Builder::new_current_thread().enable_all().build());
+static RUNTIME: LazyLock<std::io::Result<Runtime>> = LazyLock::new(|| {
+    tokio::runtime::Builder::new_current_thread().enable_all().on_thread_start(block_interruptions).build()
+});
+
+/// While a procedure blocks these signals, the kernel would deliver them to a thread that resolves names, and end the process.
+fn block_interruptions() {
+    use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
+
+    let _ = SignalFd::new(&[SIGINT, SIGHUP, SIGTERM]);
+}
 
 /// Sends requests to several hosts in parallel, on the calling thread.
 #[derive(Debug)]
