@@ -142,6 +142,12 @@ impl Problem {
         matches!(self.reason, Reason::CheckFailed { .. })
     }
 
+    /// Whether this node has the address and fails a check. A holder with only a warning still serves its clients.
+    #[must_use]
+    pub fn is_failed_holder(&self, node: &str) -> bool {
+        self.is_failed_check() && self.level == Level::Down && self.node.as_deref() == Some(node)
+    }
+
     #[must_use]
     pub fn is_missing_node(&self) -> bool {
         matches!(self.reason, Reason::NodeOffline | Reason::NodeUnclean)
@@ -152,6 +158,9 @@ impl Problem {
     pub fn next_step(&self) -> String {
         let node = self.node.as_deref().unwrap_or_default();
         match (&self.reason, &self.resource) {
+            (Reason::CheckFailed { since_ms: None }, _) => {
+                format!("relevo vip shows the checks and the network faults of {node}")
+            }
             (Reason::CheckFailed { .. }, _) => {
                 format!("repair the service on {node}; relevo vip shows its checks")
             }

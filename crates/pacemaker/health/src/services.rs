@@ -354,8 +354,7 @@ impl<'a, 't> Assessment<'a, 't> {
         let serving = if is_promotable { service.promoted() } else { service.working() };
         let mut nodes: Vec<String> =
             serving.into_iter().map(|node| state.node_name(node).to_string()).collect();
-        nodes
-            .retain(|node| !problems.iter().any(|it| it.is_failed_check() && it.node.as_ref() == Some(node)));
+        nodes.retain(|node| !problems.iter().any(|it| it.is_failed_holder(node)));
         nodes.sort();
 
         let is_address = matches!(resource.agent().kind.as_deref(), Some("IPaddr" | "IPaddr2"));

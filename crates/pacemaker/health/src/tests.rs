@@ -150,6 +150,12 @@ fn an_address_needs_a_result_and_a_second_node() {
 
     let checked = with_attribute(&unchecked, "a-link", "1000");
     assert_eq!(of_service(&checked), (Level::Degraded, Some((Reason::NoFailover, Origin::Expected))));
+
+    let name = cib_model::vip::warning_attribute("a-link");
+    let warning = format!("<nvpair id='w' name='{name}' value='another host answers'/><nvpair id='v'");
+    let warned = health(&checked.replace("<nvpair id='v'", &warning), &[]);
+    assert!(warned.failed_check("a", "n1").is_some());
+    assert_eq!(warned.primitives["a"].place.nodes, ["n1"], "a warning is no outage");
 }
 
 #[test]

@@ -80,7 +80,8 @@ fn working(running: &Running, here: &str) -> Working {
             Some(bundle) => bundle.replicas.iter().any(|replica| works(replica.container)),
             None => works(index),
         };
-        if is_working && running.snapshot.health.failed_check(resource.configured_id(), here).is_none() {
+        let mut problems = running.snapshot.health.problems_of(resource.configured_id());
+        if is_working && !problems.any(|it| it.is_failed_holder(here)) {
             *working.entry(resource.configured_id().to_string()).or_default() |=
                 cluster.resource_state(index).role == Role::Promoted;
         }
