@@ -8,7 +8,7 @@ use event_log::history::primitive_id;
 use event_log::{Entry, Event};
 use serde::{Deserialize, Serialize};
 
-use crate::{Level, Problem};
+use crate::{Health, Level, Problem};
 
 /// A resource is flapping after this many failures, until it has had none for [`STABLE_MS`].
 const FLAPPING_FAILURES: usize = 3;
@@ -51,6 +51,8 @@ pub struct Facts {
     #[serde(skip)]
     pub error: Option<String>,
     departures: BTreeMap<String, Departure>,
+    /// The services that have not been seen to work since their node was lost, with that node.
+    stranded: BTreeMap<String, String>,
     /// Why the last attempt to fence a node has failed.
     failed_fencing: BTreeMap<String, String>,
     /// What each node has reported about its disks and links.
@@ -61,7 +63,11 @@ pub struct Facts {
 impl Facts {
     pub fn note(&mut self, entry: &Entry) {
         match &entry.event {
-            Event::Lost { node, .. } | Event::Crashed { node } => {
+            Event::Lost { node, resources, .. } => {
+                self.departures.insert(node.clone(), Departure::Lost);
+                self.stranded.extend(resources.keys().map(|id| (primitive_id(id).into(), node.clone())));
+            }
+            Event::Crashed { node } => {
                 self.departures.insert(node.clone(), Departure::Lost);
             }
             Event::Fenced { action, .. } if FenceAction::parse(action) == Some(FenceAction::On) => {}
@@ -106,6 +112,16 @@ impl Facts {
 
     pub(crate) fn expire(&mut self, now_ms: i64) {
         self.failures.retain(|_, series| now_ms.saturating_sub(series.last_ms) < STABLE_MS);
+    }
+
+    pub(crate) fn forget_recovered(&mut self, health: &Health) {
+        self.stranded.retain(|id, _| {
+            health.is_unsettled(id) && health.primitives.get(id).is_some_and(|it| it.place.nodes.is_empty())
+        });
+    }
+
+    pub(crate) fn lost_node_of(&self, service: &str) -> Option<&str> {
+        self.stranded.get(service).map(String::as_str)
     }
 
     /// Moves its times to a clock that is `by_ms` ahead.

@@ -77,6 +77,11 @@ impl Service<'_> {
         self.instances.iter().filter(is_promoted).flat_map(|instance| self.nodes_of(*instance)).collect()
     }
 
+    /// The nodes on which it serves its clients.
+    fn serving(&self) -> Vec<NodeIdx> {
+        if self.promoted_max() > 0 { self.promoted() } else { self.working() }
+    }
+
     fn promoted_max(&self) -> usize {
         let clone = self.state.resource(self.state.config.outermost(self.first()));
         clone.as_clone().filter(|_| clone.is_promotable).map_or(0, |it| it.promoted_max as usize)
@@ -300,12 +305,26 @@ impl<'a, 't> Assessment<'a, 't> {
         Some(self.fault(device, Level::Degraded, Reason::FenceDeviceFailed))
     }
 
+    /// Maintenance accepts that a service is not monitored, but not that it is lost with its node.
+    fn loss_in_maintenance(&self, service: &Service<'_>) -> Option<Problem> {
+        let node = self.facts.lost_node_of(service.id)?;
+        if !service.serving().is_empty() || self.checks.helpers.contains(service.id) {
+            return None;
+        }
+
+        Some(Problem {
+            detail: Some(format!("it ran on {node}, which was lost, and maintenance prevents its recovery")),
+            ..service.problem(Level::Unknown, Origin::Fault, Reason::Unconfirmed).on(node)
+        })
+    }
+
     fn unavailability(&self, service: &Service<'_>) -> Option<Problem> {
         if service.is_unmonitored()
             && !service.has_failed()
             && self.state.resource(service.first()).role_limit.is_none()
         {
-            return Some(service.problem(Level::Unknown, Origin::Expected, Reason::Unmonitored));
+            let unmonitored = service.problem(Level::Unknown, Origin::Expected, Reason::Unmonitored);
+            return Some(self.loss_in_maintenance(service).unwrap_or(unmonitored));
         }
 
         let (role, reason) = if service.working().is_empty() {
@@ -351,9 +370,8 @@ impl<'a, 't> Assessment<'a, 't> {
         let resource = state.resource(service.first());
         let is_promotable = service.promoted_max() > 0;
 
-        let serving = if is_promotable { service.promoted() } else { service.working() };
         let mut nodes: Vec<String> =
-            serving.into_iter().map(|node| state.node_name(node).to_string()).collect();
+            service.serving().into_iter().map(|node| state.node_name(node).to_string()).collect();
         nodes.retain(|node| !problems.iter().any(|it| it.is_failed_holder(node)));
         nodes.sort();
 
@@ -372,7 +390,7 @@ impl<'a, 't> Assessment<'a, 't> {
             is_fence_device: resource.is_fence_device,
             is_promotable,
             is_changing: self.is_planned(service, if is_promotable { Role::Promoted } else { Role::Started }),
-            is_excused: service.is_unmonitored()
+            is_excused: (service.is_unmonitored() && self.loss_in_maintenance(service).is_none())
                 || stops.any(|it| it.resource == service.id && is_in_standby(it.node)),
         }
     }
@@ -410,8 +428,7 @@ impl<'a, 't> Assessment<'a, 't> {
 
     fn no_failover(&self, service: &Service<'_>) -> Option<Problem> {
         let role = if service.promoted_max() > 0 { Role::Promoted } else { Role::Started };
-        let holders = if role == Role::Promoted { service.promoted() } else { service.working() };
-        let [holder] = holders[..] else { return None };
+        let [holder] = service.serving()[..] else { return None };
         // A guest node fails over with its container.
         if self.state.node(holder).is_guest() || self.state.nodes().count() < 2 {
             return None;

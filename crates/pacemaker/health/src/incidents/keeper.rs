@@ -102,10 +102,15 @@ impl Keeper {
 
     fn claim_failures(&mut self, rows: &mut Vec<Row>, events: &[Entry], step: &mut Step<'_>) {
         for entry in events {
-            for mut claim in self.claims_of(&entry.event, step.health) {
-                if grace::is_excused(step.health, &claim.subject) {
-                    continue;
-                }
+            let mut claims = self.claims_of(&entry.event, step.health);
+            let is_excused = |it: &Claim| grace::is_excused(step.health, &it.subject);
+            if claims.iter().all(is_excused) {
+                continue;
+            }
+            // A node in standby or maintenance is still the cause if a service was lost with it.
+            claims.retain(|it| matches!(it.subject, Subject::Node(_)) || !is_excused(it));
+
+            for mut claim in claims {
                 if rows.iter().any(|row| is_flapping(row, &claim.subject)) {
                     claim.severity = Severity::Warning;
                 }

@@ -484,6 +484,7 @@ impl Incidents {
         if let Some(health) = self.health.take() {
             self.step(&health);
             self.log_faults(&health);
+            self.facts.forget_recovered(&health);
             self.health = Some(health);
         }
 

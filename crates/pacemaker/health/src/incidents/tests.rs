@@ -165,3 +165,39 @@ fn a_stale_copy_does_not_reopen_an_incident() {
     dc.incidents.handle_update(dc.now, "n2", Update { rows: vec![stale], ..Update::default() });
     assert_eq!(*dc.incidents.table(), before);
 }
+
+/// The loss of the second node while it runs the service.
+fn loss_of_holder() -> Entry {
+    let active = event_log::Active { nodes: vec!["n2".into()], promoted: Vec::new() };
+    Entry::new(
+        0,
+        Event::Lost { node: "n2".into(), noticed_after_ms: None, resources: [("a".into(), active)].into() },
+    )
+}
+
+#[test]
+fn maintenance_does_not_excuse_a_service_that_is_lost_with_its_node() {
+    let in_maintenance = |nodes| with_property(&pair(nodes), "maintenance-mode", "true");
+    let mut dc = Dc::new(Options { is_critical_only: true, ..Options::default() });
+    assert_eq!(dc.run(&in_maintenance(["", "a:start:0"]), 10), []);
+
+    dc.note(loss_of_holder());
+    assert_eq!(dc.run(&in_maintenance(["", "offline"]), 10), [Critical]);
+    assert_eq!(dc.run(&in_maintenance(["", ""]), 10), [], "the node is back, but the service is not");
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+    assert_eq!(dc.sent[1].row.incident.downtime_ms(dc.now.wall_ms), 20_000);
+    assert_eq!(dc.incidents.facts().lost_node_of("a"), None);
+}
+
+#[test]
+fn a_lost_node_in_maintenance_is_the_trigger_of_the_outage_that_it_causes() {
+    let node = "<node id='2' uname='n2'><instance_attributes id='i'>\
+        <nvpair id='w' name='maintenance' value='on'/></instance_attributes></node>";
+    let withdrawn = |nodes| pair(nodes).replace("<node id='2' uname='n2'/>", node);
+    let mut dc = Dc::new(Options::default());
+    dc.run(&withdrawn(["", "a:start:0"]), 5);
+
+    dc.note(loss_of_holder());
+    dc.run(&withdrawn(ALONE), 10);
+    assert_eq!(dc.sent[0].row.incident.title(), "node n2 was lost");
+}
