@@ -106,6 +106,10 @@ impl Health {
             || self.primitives.get(id).is_some_and(|it| it.is_changing)
     }
 
+    fn has_quorum(&self) -> bool {
+        self.problems.iter().all(|it| it.reason != Reason::NoQuorum)
+    }
+
     fn add(&mut self, problem: Problem, is_silenced: bool) {
         if is_silenced {
             self.accepted.push(problem);

@@ -25,6 +25,11 @@ impl Translate for Trigger {
             Self::QuorumLost => "esta partición perdió el quórum".into(),
             Self::NodeStalled { node } => format!("los demás nodos formaron una membresía sin {node}"),
             Self::PacemakerCrashed { node } => format!("Pacemaker terminó inesperadamente en {node}"),
+            Self::ClusterInterrupted { node } => {
+                format!(
+                    "el nodo {node} se apagó o reinició de forma abrupta y después no encontró el clúster en marcha"
+                )
+            }
             Self::OperationFailed { resource, operation, node, reason } => {
                 format!("la operación {operation} de {resource} falló en {node}: {reason}")
             }

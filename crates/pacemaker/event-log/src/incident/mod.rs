@@ -121,6 +121,10 @@ pub enum Trigger {
     PacemakerCrashed {
         node: String,
     },
+    /// The DC has booted without having shut down, and no other node has kept the cluster running.
+    ClusterInterrupted {
+        node: String,
+    },
     OperationFailed {
         resource: String,
         operation: String,

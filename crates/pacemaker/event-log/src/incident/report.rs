@@ -39,6 +39,9 @@ impl fmt::Display for Trigger {
             Trigger::QuorumLost => f.write_str("this partition lost quorum"),
             Trigger::NodeStalled { node } => write!(f, "the other nodes formed a membership without {node}"),
             Trigger::PacemakerCrashed { node } => write!(f, "Pacemaker exited unexpectedly on {node}"),
+            Trigger::ClusterInterrupted { node } => {
+                write!(f, "{node} lost power or was reset, and found no running cluster afterwards")
+            }
             Trigger::OperationFailed { resource, operation, node, reason } => {
                 write!(f, "{operation} of {resource} failed on {node}: {reason}")
             }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::FenceAction;
 use event_log::decision::{Decision, Occasion, Verb};
-use event_log::history::{Interval, OPEN};
+use event_log::history::{Interval, OPEN, Outage};
 use event_log::incident::table::{Claim, Row, Subject};
 use event_log::incident::{Severity, State, Trigger};
 use event_log::{Entry, Event};
@@ -33,6 +33,8 @@ pub(super) struct Step<'a> {
     pub timers: &'a mut Vec<Timer>,
     /// Makes a new row, unless the DC runs an earlier release and opens the incidents itself.
     pub new_row: Option<&'a mut dyn FnMut() -> Row>,
+    /// This node, if it has just formed the cluster after a power loss or reset.
+    pub interrupted_node: Option<&'a str>,
     /// Hosts take different times to boot, so only failures open incidents for now.
     pub is_booting: bool,
     pub now_ms: i64,
@@ -63,7 +65,7 @@ impl Keeper {
         self.newest.take_if(|(_, opened_ms)| now_ms.saturating_sub(*opened_ms) > TOGETHER_MS);
 
         // Without quorum, the services may be running in another partition.
-        let has_quorum = health.problems.iter().all(|it| it.reason != Reason::NoQuorum);
+        let has_quorum = health.has_quorum();
         if has_quorum {
             for outage in rows.iter().flat_map(|row| &row.incident.outages).filter(|it| it.is_ongoing()) {
                 self.outages.resume(outage);
@@ -75,6 +77,7 @@ impl Keeper {
 
         let findings = grace::findings(health, &self.outages, step.timers, now_ms);
         let events = std::mem::take(&mut step.events);
+        self.claim_interruption(rows, &mut step);
         self.claim_failures(rows, &events, &mut step);
         self.claim_findings(rows, &findings, &mut step);
         for entry in &events {
@@ -98,6 +101,37 @@ impl Keeper {
 
     fn is_newest(&self, row: &Row) -> bool {
         self.newest.as_ref().is_some_and(|(id, _)| *id == row.incident.id)
+    }
+
+    /// When all nodes go down together, none is left to record the loss of another or to measure the outage.
+    fn claim_interruption(&mut self, rows: &mut Vec<Row>, step: &mut Step<'_>) {
+        let Some(node) = step.interrupted_node else { return };
+        let claim = Claim::new(Subject::Node(node.into()), Severity::Warning);
+        let known: BTreeSet<Claim> = rows.iter().flat_map(|row| row.claims.clone()).collect();
+        if known.contains(&claim) {
+            return;
+        }
+
+        let index = rows.len();
+        self.open(rows, claim, None, step.now_ms, step);
+        let Some(row) = rows.get_mut(index) else { return };
+        row.incident.trigger = Trigger::ClusterInterrupted { node: node.into() };
+
+        let is_hit = |id: &str| {
+            step.health.services.get(id) != Some(&Level::Stopped) && !known.contains(&outage_claim(id))
+        };
+        let services = step.health.primitives.iter().filter(|(id, it)| it.is_service && is_hit(id));
+        for (id, service) in services.take(OUTAGES_MAX) {
+            row.claims.push(outage_claim(id));
+            row.incident.outages.push(Outage {
+                resource: id.clone(),
+                from_node: String::new(),
+                to_node: None,
+                time: Interval { from_ms: step.now_ms, to_ms: step.now_ms },
+                is_promotion: service.is_promotable,
+                is_unobserved: true,
+            });
+        }
     }
 
     fn claim_failures(&mut self, rows: &mut Vec<Row>, events: &[Entry], step: &mut Step<'_>) {

@@ -71,6 +71,9 @@ pub struct Stored {
     pub table: Table,
     pub timers: Vec<Timer>,
     pub saved_ms: i64,
+    /// The host went down while the daemon was running.
+    #[serde(skip)]
+    pub was_interrupted: bool,
 }
 
 /// A message to all other nodes.
@@ -150,6 +153,8 @@ pub struct Incidents {
     recipients: Vec<Recipient>,
     /// The time for which this node was stopped, unless another one has kept the table meanwhile.
     gap: Option<Interval>,
+    /// See [`Stored::was_interrupted`]; until this node has reported it, or has joined another DC.
+    was_interrupted: bool,
     booted_ms: u64,
     comparison_ms: u64,
     has_changed: bool,
@@ -174,6 +179,7 @@ impl Incidents {
             events: VecDeque::new(),
             recipients: Vec::new(),
             gap: None,
+            was_interrupted: stored.was_interrupted,
             booted_ms: now.monotonic_ms + BOOT_MS,
             comparison_ms: now.monotonic_ms + COMPARISON_MS,
             has_changed: true,
@@ -225,6 +231,7 @@ impl Incidents {
             table: self.table.clone(),
             timers: self.long_timers(),
             saved_ms: self.now.wall_ms,
+            was_interrupted: false,
         })
     }
 
@@ -402,6 +409,7 @@ impl Incidents {
         } else if self.roles.keeper(now.monotonic_ms).is_some() {
             self.keeper = Keeper::default();
             self.report = None;
+            self.was_interrupted = false;
             self.booted_ms = 0;
             self.events.retain(|entry| now.wall_ms.saturating_sub(entry.at_ms) < EVENT_AGE_MAX_MS);
         }
@@ -527,6 +535,11 @@ impl Incidents {
         };
         self.events.retain(|entry| !(entry.is_late && entry.id.as_ref().is_none_or(is_recorded)));
 
+        // Without quorum, or beside a node that keeps no table, the cluster may have been running all along.
+        let was_interrupted = health.has_quorum()
+            && std::mem::take(&mut self.was_interrupted)
+            && self.roles.partition.members.is_subset(&self.roles.peers);
+
         let now_ms = self.now.wall_ms;
         let mut sequence = self.table.next_sequence();
         let mut new_row = || {
@@ -541,6 +554,7 @@ impl Incidents {
             events: self.events.drain(..).collect(),
             timers: &mut self.timers,
             new_row: if has_earlier_dc { None } else { Some(&mut new_row) },
+            interrupted_node: was_interrupted.then_some(self.node.as_str()),
             is_booting: self.now.monotonic_ms < self.booted_ms,
             now_ms,
         };

@@ -36,6 +36,10 @@ impl Dc {
 
     fn restart(&mut self) {
         let stored = self.incidents.poll_stored().unwrap();
+        self.start(stored);
+    }
+
+    fn start(&mut self, stored: Stored) {
         self.incidents = Incidents::new(self.now, "n1".into(), self.now.monotonic_ms.to_string(), stored);
         let partition =
             Partition { members: ["n1".into()].into(), dc: Some("n1".into()), has_upstream_dc: false };
@@ -200,4 +204,19 @@ fn a_lost_node_in_maintenance_is_the_trigger_of_the_outage_that_it_causes() {
     dc.note(loss_of_holder());
     dc.run(&withdrawn(ALONE), 10);
     assert_eq!(dc.sent[0].row.incident.title(), "node n2 was lost");
+}
+
+#[test]
+fn a_power_loss_of_all_nodes_is_sent_once_they_have_quorum_again() {
+    let mut dc = Dc::new(Options::default());
+    dc.start(Stored { was_interrupted: true, ..Stored::default() });
+    assert_eq!(dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 10), []);
+    assert_eq!(dc.run(&pair(HEALTHY), 30), [Info]);
+
+    let incident = &dc.sent[0].row.incident;
+    assert_eq!(incident.trigger, Trigger::ClusterInterrupted { node: "n1".into() });
+    assert_eq!(incident.outcome(0), "a has an unknown downtime");
+
+    dc.restart();
+    assert_eq!(dc.run(&pair(HEALTHY), 30), []);
 }

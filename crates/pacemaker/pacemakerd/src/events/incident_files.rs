@@ -18,15 +18,21 @@ const DIRECTORY_MODE: u32 = 0o750;
 /// Without ACLs, the group `haclient` may read the whole CIB, and therefore the incidents.
 const GROUP_MODE: u32 = 0o640;
 const PRIVATE_MODE: u32 = 0o600;
+/// Exists on the disk while the daemon runs. Unlike a field of the table, it can be removed at the exit without a flush.
+const RUNNING_FILE: &str = "story.running";
 
 /// `None` if this node has never kept a table. The peers restore one that is damaged.
 pub fn load(log: &Log) -> Option<Stored> {
+    // A boot empties /run, and a restart of the daemon does not.
+    let was_interrupted = Path::new(event_store::DIRECTORY).join(RUNNING_FILE).exists()
+        && !Path::new(DIRECTORY).join(TABLE_FILE).exists();
+
     let mut exists = false;
     for path in [DIRECTORY, event_store::DIRECTORY].map(|directory| Path::new(directory).join(TABLE_FILE)) {
         let Ok(bytes) = fs::read(&path) else { continue };
         exists = true;
         match serde_json::from_slice(&bytes) {
-            Ok(stored) => return Some(stored),
+            Ok(stored) => return Some(Stored { was_interrupted, ..stored }),
             Err(error) => log.warning("pacemakerd", &format!("Cannot read {}: {error}", path.display())),
         }
     }
@@ -57,6 +63,7 @@ impl Files {
     pub fn start() -> Files {
         let (disk, tables) = sync_channel::<Vec<u8>>(1);
         let writer = std::thread::spawn(move || {
+            let _ = write(event_store::DIRECTORY, RUNNING_FILE, PRIVATE_MODE, &[]);
             for table in tables {
                 // A full disk is an incident, whose end causes another attempt.
                 let _ = write(event_store::DIRECTORY, TABLE_FILE, PRIVATE_MODE, &table);
@@ -101,6 +108,7 @@ impl Files {
         for name in [FACTS_FILE, CURRENT_FILE] {
             let _ = fs::remove_file(Path::new(DIRECTORY).join(name));
         }
+        let _ = fs::remove_file(Path::new(event_store::DIRECTORY).join(RUNNING_FILE));
         if let Some(table) = self.unsaved {
             let _ = self.disk.send(table);
         }

@@ -23,10 +23,11 @@ pub(super) fn of(at_ms: i64, trigger: &Trigger) -> String {
         Trigger::Fencing { node, cause } => {
             format!("Fencing {{ node: {}, cause: {} }}", quoted(node), of_cause(cause))
         }
-        // These come from decisions, which the daemon always gives an id.
-        Trigger::AttributeChanged { .. } | Trigger::ConfigurationChanged { .. } | Trigger::Unknown => {
-            "Unknown".into()
-        }
+        // These come from decisions, which the daemon always gives an id, or do not occur in old logs.
+        Trigger::ClusterInterrupted { .. }
+        | Trigger::AttributeChanged { .. }
+        | Trigger::ConfigurationChanged { .. }
+        | Trigger::Unknown => "Unknown".into(),
     };
     short_id(&format!("{at_ms} {text}"))
 }
