@@ -309,6 +309,9 @@ pub(super) fn summarise(incident: &mut Incident, health: &Health) {
     let mut named: Vec<_> = all().filter(|(id, _)| own.contains(id.as_str())).take(LISTED_MAX).collect();
     if named.is_empty() {
         named = all().filter(|(_, it)| !it.place.nodes.is_empty()).collect();
+        if named.is_empty() {
+            named = all().filter(|(id, _)| health.services.get(*id) == Some(&Level::Down)).collect();
+        }
         named.sort_by_key(|(_, it)| it.place.address.is_none());
         named.truncate(BYSTANDERS_MAX);
     }

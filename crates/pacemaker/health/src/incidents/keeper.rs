@@ -213,7 +213,9 @@ impl Keeper {
 
     /// Adds what a recovery has found running twice, and what else it restarts, to the incident.
     fn claim_recovery(&mut self, rows: &mut Vec<Row>, decision: &Decision, step: &mut Step<'_>) {
-        for problem in &decision.problems {
+        let helpers = &step.health.helpers;
+        let is_helper = |it: &Problem| it.resource.as_ref().is_some_and(|id| helpers.contains(id));
+        for problem in decision.problems.iter().filter(|it| !is_helper(it)) {
             let Reason::RunsTwice { nodes } = &problem.reason else { continue };
             let claim = Claim::of(problem);
             let is_meant = |row: &Row| {

@@ -220,3 +220,12 @@ fn a_power_loss_of_all_nodes_is_sent_once_they_have_quorum_again() {
     dc.restart();
     assert_eq!(dc.run(&pair(HEALTHY), 30), []);
 }
+
+#[test]
+fn the_loss_of_a_node_names_the_service_even_if_that_is_already_down() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&down(), 10);
+    dc.note(loss());
+    dc.run(&cib(&primitive("a", ""), &ban("n1"), ["", "offline"]), 10);
+    assert_eq!(dc.sent[1].row.incident.news(0), "a is not in service; node n2 was lost");
+}
