@@ -19,6 +19,8 @@ use crate::history::{Interval, OPEN, Outage};
 
 /// For how long after its end an incident is mentioned in the status.
 const RECENT_MS: i64 = 3_600_000;
+/// How far the clock of the node that has ended an incident may be ahead.
+const SKEW_MS: i64 = 60_000;
 
 /// The derived functions give its stored form. The trait `Serialize` gives the JSON for users.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -258,6 +260,11 @@ impl Incident {
         self.state == State::Open
     }
 
+    /// An end that a wrong clock has dated in the future is not recent, or it would hide all that follow.
+    fn is_recent(&self, now_ms: i64) -> bool {
+        (-SKEW_MS..=RECENT_MS).contains(&now_ms.saturating_sub(self.updated_ms))
+    }
+
     #[must_use]
     pub fn severity(&self) -> Severity {
         if !self.is_open() {
@@ -341,7 +348,6 @@ impl Incident {
 pub fn current(all: Vec<Incident>, now_ms: i64) -> Vec<Incident> {
     let (mut shown, ended): (Vec<_>, Vec<_>) = all.into_iter().partition(Incident::is_open);
     shown.reverse();
-    let last = ended.into_iter().max_by_key(|incident| incident.updated_ms);
-    shown.extend(last.filter(|incident| now_ms.saturating_sub(incident.updated_ms) <= RECENT_MS));
+    shown.extend(ended.into_iter().filter(|it| it.is_recent(now_ms)).max_by_key(|it| it.updated_ms));
     shown
 }

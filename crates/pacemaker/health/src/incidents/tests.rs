@@ -229,3 +229,16 @@ fn the_loss_of_a_node_names_the_service_even_if_that_is_already_down() {
     dc.run(&cib(&primitive("a", ""), &ban("n1"), ["", "offline"]), 10);
     assert_eq!(dc.sent[1].row.incident.news(0), "a is not in service; node n2 was lost");
 }
+
+#[test]
+fn an_incident_that_ended_while_the_clock_was_ahead_hides_no_later_one() {
+    let mut dc = Dc::new(Options::default());
+    for step_ms in [86_400_000, -86_400_000] {
+        dc.now.wall_ms += step_ms;
+        dc.run(&down(), 10);
+        dc.run(&pair(HEALTHY), 10);
+    }
+
+    let published = dc.incidents.table().current(dc.now.wall_ms).incidents();
+    assert_eq!(event_log::incident::current(published, dc.now.wall_ms)[0].id, dc.sent[3].row.incident.id);
+}

@@ -91,8 +91,10 @@ impl Files {
 
         if let Some(stored) = incidents.poll_stored() {
             let table = json(&stored);
-            self.unpublished =
-                vec![(CURRENT_FILE, json(&stored.table.current())), (TABLE_FILE, table.clone())];
+            self.unpublished = vec![
+                (CURRENT_FILE, json(&stored.table.current(stored.saved_ms))),
+                (TABLE_FILE, table.clone()),
+            ];
             self.unsaved = Some(table);
         }
         self.unpublished.retain(|(name, content)| write(DIRECTORY, name, self.mode, content).is_err());
