@@ -148,7 +148,7 @@ fn unsafe_settings_are_refused() {
         let channel =
             Channel::Mail { to: "a@b".into(), from: None, server: Some(format!("smtp://me:{password}@h")) };
         assert!(check(&channel, &Options::default()).is_err());
-        assert_eq!(channel.destination(), "a@b via ");
+        assert_eq!(channel.destination(), "a@b via a hidden host, because the URL is ambiguous");
     }
 
     for options in [

@@ -5,6 +5,8 @@
 mod options;
 mod outbox;
 
+use std::net::{Ipv4Addr, SocketAddr};
+
 use cib_model::nvset::{self, SetKind};
 pub use options::Options;
 pub use outbox::{Due, Outbox, Turn};
@@ -20,6 +22,8 @@ pub const MARKER: &str = "relevo-incident";
 pub const SINCE: &str = "since";
 /// The private node attribute whose value is a [`Test`].
 pub const TEST_ATTRIBUTE: &str = "relevo-notify-test";
+/// Stands for a [`host`] that cannot be told from a password.
+const HIDDEN_HOST: &str = "a hidden host, because the URL is ambiguous";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
@@ -67,10 +71,11 @@ impl Channel {
     /// Where messages go, without secrets. Of a URL, only the host is shown.
     #[must_use]
     pub fn destination(&self) -> String {
+        let shown = |url| Some(host(url)).filter(|it| !it.is_empty()).unwrap_or(HIDDEN_HOST);
         match self {
-            Channel::Mail { to, server: Some(server), .. } => format!("{to} via {}", host(server)),
+            Channel::Mail { to, server: Some(server), .. } => format!("{to} via {}", shown(server)),
             Channel::Mail { to, .. } => to.clone(),
-            Channel::Webhook { url } | Channel::Chat { url } => host(url).to_string(),
+            Channel::Webhook { url } | Channel::Chat { url } => shown(url).to_string(),
             Channel::Script { path } => path.clone(),
         }
     }
@@ -98,6 +103,8 @@ pub fn host(url: &str) -> &str {
     let (scheme, rest) = url.split_once("://").unwrap_or_default();
     let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
     let host = authority.rsplit('@').next().unwrap_or_default();
+    // An empty port is the default one, unless a password follows the colon.
+    let host = host.strip_suffix(':').filter(|_| !path.contains('@')).unwrap_or(host);
 
     let has_bad_port =
         !host.ends_with(']') && host.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_err());
@@ -109,7 +116,8 @@ pub fn host(url: &str) -> &str {
     } else {
         authority.contains('@') && before_values.contains('@')
     };
-    if has_bad_port || is_ambiguous { "" } else { host }
+    let is_address = host.parse::<Ipv4Addr>().is_ok() || host.parse::<SocketAddr>().is_ok();
+    if has_bad_port || (is_ambiguous && !is_address) { "" } else { host }
 }
 
 impl Target {
@@ -181,4 +189,19 @@ pub enum TestStage {
     Sending,
     Sent,
     Failed(String),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_destination_is_never_empty_and_shows_no_part_of_a_login() {
+        let of = |url: &str| Channel::Webhook { url: url.into() }.destination();
+        assert_eq!(of("http://example.com:/e"), "example.com");
+        assert_eq!(of("http://u:w@127.0.0.1/@ops"), "127.0.0.1");
+        assert_eq!(of("http://u:w@example.com/@ops"), HIDDEN_HOST);
+        assert_eq!(of("http://u:p@ss/@example.com"), HIDDEN_HOST);
+        assert_eq!(of("http://u:/word@example.com"), HIDDEN_HOST);
+    }
 }
