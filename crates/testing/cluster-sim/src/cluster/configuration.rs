@@ -434,6 +434,16 @@ pub(crate) fn prefer(call: u32, resource: &str, node: NodeId) -> Option<Document
     modify(call, "constraints", &text)
 }
 
+/// `pcs resource ban`.
+pub(crate) fn ban(call: u32, resource: &str, node: NodeId) -> Option<Document> {
+    let node = name(node);
+    let text = format!(
+        "<constraints><rsc_location id='cli-ban-{resource}-on-{node}' rsc='{resource}' node='{node}' \
+         score='-INFINITY'/></constraints>"
+    );
+    modify(call, "constraints", &text)
+}
+
 /// The option that delays a fence device. The nodes of a pair would switch each other off without a head start for n1.
 pub(crate) fn fencing_delay(nodes: u32, delay_s: u64) -> (String, String) {
     const HEAD_START_S: u64 = 5;

@@ -9,7 +9,7 @@ use base::{NodeId, Task};
 use event_log::incident::{FenceCause, Incident, Severity, State, Trigger};
 use health::{Health, Level, Reason};
 
-use super::configuration::{Layout, Resource, name, set_standby};
+use super::configuration::{Layout, Resource, ban, name, set_standby};
 use super::incident_tables::EventLogs;
 use super::{CALM, Cluster, ClusterReport, FORMING, Future};
 use crate::node_ids;
@@ -67,7 +67,7 @@ pub fn run_incidents(seed: u64) -> Result<ClusterReport, String> {
     let mut cluster = Cluster::new(random, &layout, 0)?;
     cluster.event_logs = Some(EventLogs::default());
     let outcome = (0..FAULTS_PER_RUN).try_for_each(|_| cluster.play_incident());
-    outcome.map_err(|problem| {
+    outcome.and_then(|()| cluster.check_prediction()).map_err(|problem| {
         format!("seed {seed}: {problem}\n{}", Vec::from(cluster.story.clone()).join("\n"))
     })?;
     Ok(cluster.report(Duration::ZERO))
@@ -216,6 +216,36 @@ impl Cluster {
         if !is_right {
             return Err(format!(
                 "{fault:?}: expected {expected:?} for {downtime:?}, but the table has {new:?}"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Bars random nodes from the service, which must then be ok exactly if it survives the loss of its node.
+    fn check_prediction(&mut self) -> Result<(), String> {
+        let holder = self.hosts.values().find(|host| host.active.contains(SERVICE)).ok_or("no service")?.id;
+        for id in node_ids(self.nodes).filter(|id| *id != holder) {
+            if self.random.chance(500) {
+                self.ask(holder, |call| ban(call, SERVICE, id));
+            } else if self.random.chance(500) {
+                self.ask(holder, |call| set_standby(call, id, true));
+            }
+        }
+        self.run_assessed(FAULT_TIME, &[])?;
+
+        // The changes may have moved it.
+        let holder = self.hosts.values().find(|host| host.active.contains(SERVICE)).ok_or("no service")?.id;
+        let level = self.assess(holder).and_then(|health| health.services.get(SERVICE).copied());
+        self.lose_power(holder);
+        // Otherwise it would rejoin after its fencing, and take the service back.
+        self.split(holder);
+        self.run(self.ring.now.after(FAULT_TIME))?;
+
+        let has_survived = self.hosts.values().any(|host| host.is_on && host.active.contains(SERVICE));
+        if has_survived != (level == Some(Level::Ok)) {
+            return Err(format!(
+                "the health {level:?} did not predict the result of losing {}",
+                name(holder)
             ));
         }
         Ok(())
