@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from pathlib import Path
 
 from .cluster import VAR_LIB_SIZE, Cluster
 from .configuration import ARBITER, REMOTE, VIP, address
@@ -305,6 +306,18 @@ def move(cluster: Cluster, node: str, name: str, role: str = "") -> Fault:
 @kind(4, lasts=(0, 4, 10))
 def stop(cluster: Cluster, node: str) -> Fault:
     script = "systemctl stop pacemaker_remote" if node == REMOTE else "pcs cluster stop --force"
+    yield cluster.on(node, script, 90).ok
+    cluster.start(node)
+
+
+@kind(2, "-7200", "7200", lasts=(0, 4))
+def clock(cluster: Cluster, node: str, step_s: str) -> Fault:
+    """Restarts a node as if its clock had been set meanwhile.
+
+    The hosts share the machine's clock, so the times that the node has stored move the other way instead.
+    """
+    script = f"""pcs cluster stop --force || exit
+        python3 - {-1000 * int(step_s)} <<'END'\n{Path(__file__).with_name("redate.py").read_text()}\nEND"""
     yield cluster.on(node, script, 90).ok
     cluster.start(node)
 
