@@ -28,8 +28,12 @@ fn title(l: Language, incident: &Incident) -> String {
         return cause.text(l);
     }
     let text = incident.trigger.text(l);
-    // The name of a user keeps its case.
-    if matches!(incident.trigger, Trigger::ConfigurationChanged { .. }) { text } else { capitalized(&text) }
+    // The name of a user or node keeps its case.
+    if matches!(incident.trigger, Trigger::ConfigurationChanged { .. } | Trigger::ClusterInterrupted { .. }) {
+        text
+    } else {
+        capitalized(&text)
+    }
 }
 
 fn state(l: Language, incident: &Incident) -> Markup {

@@ -342,6 +342,11 @@ impl Keeper {
                 outage.is_unobserved = true;
             }
         }
+
+        // What was measured after the boot is only the end of the outage, and must not pass for its duration.
+        if matches!(row.incident.trigger, Trigger::ClusterInterrupted { .. }) {
+            row.incident.outages.retain(|it| it.is_unobserved || it.is_ongoing());
+        }
     }
 
     /// Updates a row's problems, drops the claims that have been quiet, and ends the row with the last of them.

@@ -211,6 +211,7 @@ fn a_power_loss_of_all_nodes_is_sent_once_they_have_quorum_again() {
     let mut dc = Dc::new(Options::default());
     dc.start(Stored { was_interrupted: true, ..Stored::default() });
     assert_eq!(dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 10), []);
+    assert_eq!(dc.run(&down(), 1), []);
     assert_eq!(dc.run(&pair(HEALTHY), 30), [Info]);
 
     let incident = &dc.sent[0].row.incident;
