@@ -343,6 +343,12 @@ impl Incidents {
                 self.table.rows.iter().filter(|row| !digests.contains(&row.digest())).cloned().collect();
             self.send_rows(&rows);
             self.shared = None;
+
+            // Nobody has answered this node's digests if they arrived during an election.
+            let own: BTreeSet<String> = self.table.rows.iter().map(Row::digest).collect();
+            if !self.is_keeper() && !digests.is_subset(&own) {
+                self.compare();
+            }
         }
     }
 

@@ -243,3 +243,27 @@ fn an_incident_that_ended_while_the_clock_was_ahead_hides_no_later_one() {
     let published = dc.incidents.table().current(dc.now.wall_ms).incidents();
     assert_eq!(event_log::incident::current(published, dc.now.wall_ms)[0].id, dc.sent[3].row.incident.id);
 }
+
+#[test]
+fn a_node_whose_digests_were_not_answered_asks_the_keeper_again() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&down(), 10);
+    dc.run(&pair(HEALTHY), 10);
+
+    let now = dc.now;
+    let mut peer = Incidents::new(now, "n2".into(), String::new(), Stored::default());
+    peer.handle_update(now, "n1", Update::default());
+    peer.outputs.clear();
+
+    let pass = |from: &mut Incidents, to: &mut Incidents| {
+        while let Some(Output::Send(update)) = from.poll_output() {
+            to.handle_update(now, &from.node, *update);
+        }
+    };
+    dc.incidents.compare();
+    for _ in 0..3 {
+        pass(&mut dc.incidents, &mut peer);
+        pass(&mut peer, &mut dc.incidents);
+    }
+    assert_eq!(peer.table().rows, dc.incidents.table().rows);
+}
