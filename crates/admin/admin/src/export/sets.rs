@@ -89,18 +89,36 @@ pub fn options(element: Element<'_>) -> Object<&str, &str> {
 
 /// `name=value`, with each side quoted if it contains a space or `=`.
 pub fn show(name: &str, value: &str) -> String {
-    format!("{}={}", quote(name, "= "), quote(value, "= "))
+    [name, value].map(|side| quote(side, " =")).join("=")
 }
 
 /// Quotes a text if it contains one of the `special` characters.
 pub fn quote(text: &str, special: &str) -> String {
-    if !text.contains(|c| special.contains(c)) {
-        text.to_string()
-    } else if !text.contains('"') {
-        format!("\"{text}\"")
-    } else if !text.contains('\'') {
-        format!("'{text}'")
-    } else {
-        format!("\"{}\"", text.replace('"', "\\\""))
+    let needs_quotes = text.contains(|c: char| special.contains(c));
+    // The first mark that needs no escaping, if there is one.
+    let mark =
+        needs_quotes.then(|| ['"', '\''].into_iter().find(|mark| !text.contains(*mark)).unwrap_or('"'));
+
+    let mut shown = String::from_iter(mark);
+    for c in text.chars() {
+        if Some(c) == mark {
+            shown.push('\\');
+        }
+        shown.push(c);
+    }
+    shown.extend(mark);
+    shown
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quotes_are_chosen_to_avoid_escapes() {
+        assert_eq!(show("a=b", ""), r#""a=b"="#);
+        assert_eq!(show("a 'b", "a \"b"), r#""a 'b"='a "b'"#);
+        assert_eq!(quote(r#"a \"'b"#, " "), r#""a \\"'b""#);
+        assert_eq!(quote("a=\"'b", " "), "a=\"'b");
     }
 }
