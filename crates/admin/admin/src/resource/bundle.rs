@@ -1,16 +1,18 @@
 //! Bundles: containers that may run a resource.
 
+use std::iter::successors;
+
 use cib_model::find::{CONTAINERS, container};
 use cib_model::nvset::SetKind;
 use cib_model::resource::{Kind, Resource};
 use cib_model::{Pairs, find, id, nvset};
-use xml::{Document, Element, NodeId};
+use xml::{Document, Element, NodeId, NodeKind};
 
 use super::create::disable_if;
 use super::meta::{MetaReport, has_values};
 use super::{Expected, invalid, wait_for_state};
 use crate::check::{Check, Force, is_port, number};
-use crate::report::{common, quoted_list, strings};
+use crate::report::{common, quoted_list};
 use crate::{Env, Error, Report, Reports, Wait, reports};
 
 reports! {
@@ -263,10 +265,9 @@ pub fn reset(env: &mut Env<'_>, request: &Bundle) -> Result<(), Error> {
     env.check_wait(request.wait)?;
     env.change(|env, doc| {
         let bundle = find_bundle(doc, &request.id, true)?.node();
-        // The old options go first, so that the request can reuse their ids.
-        for part in doc.child_elements(bundle) {
-            blank(doc, part);
-        }
+        // The request is checked against what remains, so that it can reuse the ids of the old options.
+        let remainder = without_options(doc.element(bundle));
+        doc.overwrite(bundle, &remainder, remainder.root());
 
         let mut reports = Reports::default();
         request.check_container(false, &mut reports);
@@ -278,20 +279,33 @@ pub fn reset(env: &mut Env<'_>, request: &Bundle) -> Result<(), Error> {
     wait_for_state(env, std::slice::from_ref(&request.id), request.wait, Expected::AsConfigured)
 }
 
-/// Reduces a child of a bundle to its id, if it holds options that a request can set. The element stays, because ACLs may
-/// allow a user to change it but not to remove it.
-fn blank(doc: &mut Document, part: NodeId) {
-    let name = doc.name(part);
-    if !CONTAINERS.contains(&name) && !["network", "storage", SetKind::Meta.element()].contains(&name) {
-        return;
+/// A copy of a bundle with only what a request cannot express, such as its resource and comments. The elements that hold
+/// options are copied empty, because ACLs may allow a user to change them but not to remove them.
+fn without_options(bundle: Element<'_>) -> Document {
+    let source = bundle.document();
+    let nodes_in = |parent| successors(source.first_child(parent), move |node| source.next_sibling(*node));
+    let is_element = |node| source.kind(node) == NodeKind::Element;
+    let holds_options =
+        |name| CONTAINERS.contains(&name) || ["network", "storage", SetKind::Meta.element()].contains(&name);
+
+    let mut copy = Document::new(bundle.name());
+    let top = copy.root();
+    for (name, value) in bundle.attrs() {
+        copy.set_attr(top, name, value);
     }
 
-    for option in strings(doc.attrs(part).map(|(name, _)| name).filter(|name| *name != "id")) {
-        doc.remove_attr(part, &option);
+    for node in nodes_in(bundle.id()) {
+        if is_element(node) && holds_options(source.name(node)) {
+            let id = source.attr(node, "id").map(|id| ("id", id));
+            let holder = copy.append_with(top, source.name(node), id.as_slice());
+            for comment in nodes_in(node).filter(|inner| !is_element(*inner)) {
+                copy.import(holder, source, comment);
+            }
+        } else {
+            copy.import(top, source, node);
+        }
     }
-    for entry in doc.child_elements(part) {
-        doc.remove(entry);
-    }
+    copy
 }
 
 /// Changes options of a bundle. An empty value removes an option.
@@ -370,4 +384,24 @@ pub(super) fn unreachable(resource: &str, bundle: &str) -> Report {
         bundle_id: bundle.into(),
         inner_resource_id: resource.into(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reset_keeps_what_a_request_cannot_express() {
+        let bundle = |parts: &str| {
+            let text = format!(
+                "<bundle id='b' description='d'><!--c-->{parts}<primitive id='p' type='T'/></bundle>"
+            );
+            Document::parse(&text).unwrap()
+        };
+        let old = bundle(
+            "<podman image='i'/><meta_attributes id='m' score='1'><!--k--><nvpair id='n'/></meta_attributes>",
+        );
+        let expected = bundle("<podman/><meta_attributes id='m'><!--k--></meta_attributes>");
+        assert_eq!(without_options(old.root_element()).to_text(), expected.to_text());
+    }
 }

@@ -59,10 +59,8 @@ impl NewOperation {
 enum Mode {
     /// Append the operation. A second operation for the same purpose must be forced.
     Add,
-    /// Insert it where the replaced operation was.
-    Replace { before: Option<NodeId> },
-    /// Change this operation in place.
-    Update(NodeId),
+    /// Overwrite this operation, if there is one. Only a second operation with the same interval is a conflict.
+    Update(Option<NodeId>),
 }
 
 fn find_primitive<'a>(doc: &'a Document, id: &str) -> Result<Resource<'a>, Error> {
@@ -81,7 +79,17 @@ pub fn add_operation(env: &mut Env<'_>, resource: &str, new: &NewOperation) -> R
             Metadata::unknown(&agent)
         });
         new.check_action()?;
-        insert(env, doc, node, &metadata, new, Mode::Add)
+        let definition = Definition::new(env, doc, resource, &metadata, new)?;
+        check_duplicates(
+            env,
+            find_primitive(doc, resource)?,
+            &definition.name,
+            &definition.options,
+            Mode::Add,
+        )?;
+
+        let element = append_empty(doc, node);
+        definition.write(doc, element)
     })
 }
 
@@ -98,58 +106,84 @@ pub(super) fn put(
         return Ok(());
     }
 
-    let old = Resource::at(doc, primitive).and_then(|resource| new.counterpart(resource));
-    let mode = Mode::Replace { before: old.and_then(|old| doc.next_sibling(old)) };
-    if let Some(old) = old {
-        doc.remove(old);
-    }
-    insert(env, doc, primitive, metadata, new, mode)
+    let resource_id = doc.attr(primitive, "id").unwrap_or_default().to_string();
+    let definition = Definition::new(env, doc, &resource_id, metadata, new)?;
+    let resource = find_primitive(doc, &resource_id)?;
+    let counterpart = new.counterpart(resource);
+    check_duplicates(env, resource, &definition.name, &definition.options, Mode::Update(counterpart))?;
+
+    let element = counterpart.unwrap_or_else(|| append_empty(doc, primitive));
+    definition.write(doc, element)
 }
 
-fn insert(
-    env: &mut Env<'_>,
-    doc: &mut Document,
-    primitive: NodeId,
-    metadata: &Metadata,
-    new: &NewOperation,
-    mode: Mode,
-) -> Result<(), Error> {
-    let (resource, action) = (doc.attr(primitive, "id").unwrap_or_default().to_string(), &new.action);
-    if new.options.value("on-fail") == Some("demote") {
-        schema::require(env, doc, schema::DEMOTE, schema::UPGRADED_OLD)?;
-    }
-    let mut options = normalized(env, metadata, new)?;
-    // A `name` option overrides the action, except in the id.
-    let name = options.take("name").unwrap_or_default();
-    let interval = options.value("interval").unwrap_or(default_interval(action)).to_string();
-    options.set("interval", &interval);
-    check_duplicates(env, find_primitive(doc, &resource)?, &name, &options, mode)?;
-    let op_id = match options.take("id") {
-        Some(id) if id::exists(doc, &id) => return Err(Error::failed(OperationReport::IdInUse { id })),
-        Some(id) => common::invalid_id("operation id", &id)
-            .into_iter()
-            .next()
-            .map_or(Ok(id), Err)
-            .map_err(Error::Failed)?,
-        None => id::unique(doc, &format!("{resource}-{action}-interval-{interval}")),
-    };
-    let level = options.take("OCF_CHECK_LEVEL");
-    let new_roles = role::new_names(doc);
+fn append_empty(doc: &mut Document, primitive: NodeId) -> NodeId {
     let list = find::child_or_new(doc, primitive, "operations");
-    let element = doc.append_with(list, "op", &[("id", &op_id), ("name", &name)]);
-    for (name, value) in options.sorted() {
-        doc.set_attr(element, name, if name == "role" { role::for_cib(value, new_roles) } else { value });
+    doc.append(list, "op")
+}
+
+/// The validated content of an `op` element.
+struct Definition {
+    name: String,
+    options: Pairs,
+    default_id: String,
+}
+
+impl Definition {
+    /// Also upgrades the schema of the CIB if an option needs that.
+    fn new(
+        env: &mut Env<'_>,
+        doc: &mut Document,
+        resource_id: &str,
+        metadata: &Metadata,
+        new: &NewOperation,
+    ) -> Result<Definition, Error> {
+        if new.options.value("on-fail") == Some("demote") {
+            schema::require(env, doc, schema::DEMOTE, schema::UPGRADED_OLD)?;
+        }
+
+        let action = &new.action;
+        let mut options = normalized(env, metadata, new)?;
+        // A `name` option overrides the action, except in the id.
+        let name = options.take("name").unwrap_or_default();
+        let interval = options.value("interval").unwrap_or(default_interval(action)).to_string();
+        options.set("interval", &interval);
+        Ok(Definition { name, options, default_id: format!("{resource_id}-{action}-interval-{interval}") })
     }
-    if let Some(level) = level {
-        let set_id = id::unique(doc, &format!("params-{op_id}"));
-        let set = nvset::append_with_id(doc, element, SetKind::Instance, &set_id, &[]);
-        let pair_id = id::unique(doc, &format!("{op_id}-OCF_CHECK_LEVEL-{level}"));
-        doc.append_with(set, "nvpair", &[("name", "OCF_CHECK_LEVEL"), ("value", &level), ("id", &pair_id)]);
+
+    /// Makes this the whole content of an element. The ids that the element had can be used again.
+    fn write(self, doc: &mut Document, element: NodeId) -> Result<(), Error> {
+        let Definition { name, mut options, default_id } = self;
+        let empty = Document::new("op");
+        doc.overwrite(element, &empty, empty.root());
+
+        let op_id = match options.take("id") {
+            Some(id) if id::exists(doc, &id) => return Err(Error::failed(OperationReport::IdInUse { id })),
+            Some(id) => common::invalid_id("operation id", &id)
+                .into_iter()
+                .next()
+                .map_or(Ok(id), Err)
+                .map_err(Error::Failed)?,
+            None => id::unique(doc, &default_id),
+        };
+        let level = options.take("OCF_CHECK_LEVEL");
+        let new_roles = role::new_names(doc);
+        doc.set_attr(element, "id", &op_id);
+        doc.set_attr(element, "name", &name);
+        for (name, value) in options.sorted() {
+            doc.set_attr(element, name, if name == "role" { role::for_cib(value, new_roles) } else { value });
+        }
+        if let Some(level) = level {
+            let set_id = id::unique(doc, &format!("params-{op_id}"));
+            let set = nvset::append_with_id(doc, element, SetKind::Instance, &set_id, &[]);
+            let pair_id = id::unique(doc, &format!("{op_id}-OCF_CHECK_LEVEL-{level}"));
+            doc.append_with(
+                set,
+                "nvpair",
+                &[("name", "OCF_CHECK_LEVEL"), ("value", &level), ("id", &pair_id)],
+            );
+        }
+        Ok(())
     }
-    if let Mode::Replace { before: before @ Some(_) } = mode {
-        doc.move_to(element, list, before);
-    }
-    Ok(())
 }
 
 /// Validates the options, and returns them in their canonical spelling, including `name`.
@@ -175,8 +209,9 @@ fn check_duplicates(
     options: &Pairs,
     mode: Mode,
 ) -> Result<(), Error> {
-    let same_action =
-        || primitive.operations().filter(|old| old.name() == action && mode != Mode::Update(old.node()));
+    let same_action = || {
+        primitive.operations().filter(|old| old.name() == action && mode != Mode::Update(Some(old.node())))
+    };
     let (resource_id, interval) = (primitive.id().to_string(), options.value("interval").and_then(seconds));
     let existing: Vec<String> = same_action()
         .filter(|operation| seconds(operation.interval().unwrap_or("0")) == interval)
@@ -237,7 +272,7 @@ pub fn update_operation(env: &mut Env<'_>, id: &str, changes: &Pairs) -> Result<
         let metadata = Metadata::unknown(&primitive.agent());
         let options = normalized(env, &metadata, &NewOperation { action: old.name().into(), options })?;
         let node = old.node();
-        check_duplicates(env, primitive, old.name(), &options, Mode::Update(node))?;
+        check_duplicates(env, primitive, old.name(), &options, Mode::Update(Some(node)))?;
         let new_roles = role::new_names(doc);
         for (name, _) in changes.iter() {
             match options.value(name) {
