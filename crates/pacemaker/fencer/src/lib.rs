@@ -47,7 +47,10 @@ pub use device::{HOST_CHECKS, Registration, WATCHDOG};
 pub use execute::{End, Ended};
 pub use message::options;
 pub use outcome::{Outcome, exit};
-pub use parameters::{Parameters, host_map, host_pairs, hosts, is_fencing, seconds, with_semicolons};
+pub use parameters::{
+    Parameters, host_map, host_pairs, hosts, is_fencing, rename_in_list, rename_in_map, seconds,
+    with_semicolons,
+};
 pub use request::Trust;
 pub use requester::Requester;
 pub use topology::Topology;

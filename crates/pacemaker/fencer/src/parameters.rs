@@ -59,6 +59,49 @@ pub fn host_pairs(text: &str) -> (Vec<(String, String)>, Vec<BadMapping>) {
     (pairs, bad)
 }
 
+/// Renames a node in a list that [`hosts`] reads, and keeps the separators. Case is ignored, as for a fencing target.
+pub fn rename_in_list(list: &str, old: &str, new: &str) -> String {
+    let rename = |entry: &str| {
+        let name = entry.trim_end_matches(SEPARATORS).trim();
+        if !name.is_empty() && name.eq_ignore_ascii_case(old) {
+            entry.replacen(name, new, 1)
+        } else {
+            entry.to_string()
+        }
+    };
+    let lines: Vec<String> =
+        list.split("\\n").map(|line| line.split_inclusive(SEPARATORS).map(rename).collect()).collect();
+    lines.join("\\n")
+}
+
+/// Renames a node in a map that [`host_map`] reads, and keeps the ports and separators.
+pub fn rename_in_map(map: &str, old: &str, new: &str) -> String {
+    let mut renamed = String::new();
+    let mut start = 0;
+    let mut unescaped = String::new();
+    let mut is_port = false;
+
+    let mut chars = map.char_indices().chain([(map.len(), ';')]);
+    while let Some((at, mark)) = chars.next() {
+        match mark {
+            '\\' if at + 1 < map.len() => unescaped.extend(chars.next().map(|(_, escaped)| escaped)),
+            ':' | '=' | ';' | ' ' | '\t' => {
+                let is_old = !is_port && start < at && unescaped.eq_ignore_ascii_case(old);
+                renamed.push_str(if is_old { new } else { &map[start..at] });
+                if at < map.len() {
+                    renamed.push(mark);
+                }
+
+                start = at + 1;
+                unescaped.clear();
+                is_port = matches!(mark, ':' | '=');
+            }
+            other => unescaped.push(other),
+        }
+    }
+    renamed
+}
+
 /// Corrects a `pcmk_host_map` that uses commas instead of semicolons: `n1:1,n2:2,3` becomes `n1:1;n2:2,3`.
 pub fn with_semicolons(map: &str) -> Option<String> {
     let mut mappings: Vec<String> = Vec::new();

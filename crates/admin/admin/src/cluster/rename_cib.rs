@@ -111,20 +111,14 @@ impl Mention {
         }
     }
 
-    /// Replaces the name wherever an entry of the value begins with it: `a`, `a,b,c` or `a:1,2;b:3`.
+    /// The value with the new name in place of the old one.
     fn renamed(self, value: &str, old: &str, new: &str) -> String {
-        let (entry_ends, name_ends): (&[char], &[char]) = match self {
-            Mention::HostList => (&[','], &[',']),
-            Mention::HostMap => (&[';'], &[';', ':']),
-            _ => (&[], &[]),
-        };
-        value
-            .split_inclusive(entry_ends)
-            .flat_map(|entry| match entry.strip_prefix(old) {
-                Some(rest) if rest.is_empty() || rest.starts_with(name_ends) => [new, rest],
-                _ => [entry, ""],
-            })
-            .collect()
+        match self {
+            Mention::HostList => fencer::rename_in_list(value, old, new),
+            Mention::HostMap => fencer::rename_in_map(value, old, new),
+            _ if value == old => new.into(),
+            _ => value.into(),
+        }
     }
 }
 
@@ -176,6 +170,34 @@ fn warn_about_indirect_references(env: &mut Env<'_>, doc: &Document) {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn a_node_is_renamed_in_every_form_of_host_list() {
+        for (before, after) in [
+            ("a b", "c b"),
+            ("b, a", "b, c"),
+            ("b;a", "b;c"),
+            ("ab\tA\r\nba", "ab\tc\r\nba"),
+            (r"b\na", r"b\nc"),
+            ("", ""),
+        ] {
+            assert_eq!(super::Mention::HostList.renamed(before, "a", "c"), after);
+        }
+    }
+
+    #[test]
+    fn a_node_is_renamed_in_every_form_of_host_map() {
+        for (before, after) in [
+            ("a=1", "c=1"),
+            ("b:1 a:2", "b:1 c:2"),
+            ("ab:1,a;\tA=a;", "ab:1,a;\tc=a;"),
+            (r"b:x\ a;\a:2", r"b:x\ a;c:2"),
+            (r"b:x\\ a:2", r"b:x\\ c:2"),
+            (r"a\:b:1", r"a\:b:1"),
+        ] {
+            assert_eq!(super::Mention::HostMap.renamed(before, "a", "c"), after);
+        }
+    }
+
     #[test]
     fn a_port_with_the_name_of_the_node_is_not_renamed() {
         assert_eq!(super::Mention::HostMap.renamed("a:1;b:a", "a", "c"), "c:1;b:a");
