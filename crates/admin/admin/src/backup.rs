@@ -3,7 +3,7 @@
 //! A restore reads and checks the whole archive before it changes anything, and then replaces all files or none.
 
 use std::io::{self, Read};
-use std::path::PathBuf;
+use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
 use bzip2::Compression;
@@ -240,9 +240,10 @@ fn destinations<'a>(paths: &Paths, contents: &'a Contents) -> Result<Vec<NewFile
     for (name, content) in contents {
         let (top, rest) = name.split_once('/').unwrap_or((name, ""));
         let Some(member) = Member::ALL.into_iter().find(|member| member.name() == top) else { continue };
-        // Only this directory has members, and it has no subdirectories.
+        // Only this directory has members. Hidden files count too, because Corosync reads them.
         let is_directory = member == Member::Uidgid;
-        if is_directory == rest.is_empty() || rest.contains('/') || rest.starts_with('.') {
+        let stays_inside = Path::new(rest).components().all(|part| matches!(part, Component::Normal(_)));
+        if is_directory == rest.is_empty() || !stays_inside {
             return Err(Error::failed(BackupReport::UnexpectedMember { name: name.clone() }));
         }
         let path = if is_directory { member.path(paths).join(rest) } else { member.path(paths) };
@@ -364,9 +365,33 @@ mod tests {
     }
 
     #[test]
+    fn hidden_files_and_subdirectories_are_restored() {
+        let (top, own) = paths("hidden");
+        std::fs::write(&own.corosync_conf, "").unwrap();
+        std::fs::write(own.cib_dir.join("cib.xml"), "<cib/>").unwrap();
+        std::fs::create_dir(own.uidgid_dir.join("old")).unwrap();
+        let names = [".hidden", "old/one"];
+        for name in names {
+            std::fs::write(own.uidgid_dir.join(name), name).unwrap();
+        }
+        let contents = unpack(&create(&own).unwrap()).unwrap();
+        std::fs::remove_dir_all(&own.uidgid_dir).unwrap();
+
+        let mut restored = destinations(&own, &contents).unwrap();
+        restored.retain(|file| !file.is_pacemakers);
+        files::replace_all(&restored).unwrap();
+        for name in names {
+            assert_eq!(std::fs::read_to_string(own.uidgid_dir.join(name)).unwrap(), name);
+        }
+        std::fs::remove_dir_all(top).unwrap();
+    }
+
+    #[test]
     fn paths_outside_the_archive_are_refused() {
         let (top, own) = paths("names");
-        for name in ["uidgid.d/../x", "uidgid.d/a/b", "uidgid.d", "cib.xml/x", "uidgid.d/.x"] {
+        for name in
+            ["uidgid.d/../x", "uidgid.d/a/../../x", "uidgid.d", "cib.xml/x", "uidgid.d//x", "uidgid.d/."]
+        {
             let contents = Contents::from([(name.to_string(), Vec::new())]);
             assert!(destinations(&own, &contents).is_err(), "{name}");
         }
