@@ -163,6 +163,12 @@ fn what_the_file_does_not_define_keeps_its_meaning() {
         ("primitive c Dummy\ngroup g c b", "a would stay and run outside g"),
         ("primitive data Filesystem device=/dev/x directory=/y", "data would run beside fs"),
         ("primitive www systemd:nginx", "www would run beside web"),
+        ("primitive www service:nginx.service", "www would run beside web"),
+        ("primitive data Filesystem device=/dev/disk/by-label/x directory=/x", "data would run beside fs"),
+        (
+            "rsc_template t Filesystem device=/dev/x\nprimitive data @t directory=/y",
+            "data would run beside fs",
+        ),
         ("clone webs web", "l names a resource"),
     ] {
         let error = apply(&doc, file, false).unwrap_err();
@@ -185,6 +191,7 @@ fn a_ban_is_never_lost() {
         ("pair", "pair", "both", true),
         ("pair", "one two", "one", true),
         ("lone", "lone", "single", true),
+        ("lone", "primitive lone Stateful", "rsc_template t Stateful\nprimitive single @t", true),
         ("pair", "two", "second", false),
         ("lone", "primitive lone Stateful", "", false),
         ("pair", "pair one two", "both one two\nlocation cli-ban-x both -inf: n1", false),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::renamed;
-use xml::Document;
+use xml::{Document, Element};
 
 use super::operational::{Operational, own_pairs};
 use crate::parse::Definition;
@@ -109,12 +109,23 @@ fn primitives(resource: Object<'_>) -> Vec<Object<'_>> {
     }
 }
 
-fn agent(primitive: Object<'_>) -> [Option<&str>; 4] {
-    ["class", "provider", "type", "template"].map(|name| primitive.element.attr(name))
+fn template(primitive: Object<'_>) -> Option<Element<'_>> {
+    let id = primitive.element.attr("template")?;
+    primitive.element.document().root_element().path(&["configuration", "resources"])?.find_id(id)
+}
+
+/// The class, provider and type, with one spelling for each system service.
+fn agent(primitive: Object<'_>) -> [&str; 3] {
+    let element = template(primitive).unwrap_or(primitive.element);
+    match ["class", "provider", "type"].map(|name| element.attr(name).unwrap_or_default()) {
+        ["systemd" | "service" | "lsb", _, unit] => ["service", "", unit.trim_end_matches(".service")],
+        other => other,
+    }
 }
 
 fn parameters(primitive: Object<'_>) -> BTreeMap<&str, &str> {
-    nvset::own_pairs(primitive.element, SetKind::Instance).filter_map(NvPair::entry).collect()
+    let owners = template(primitive).into_iter().chain([primitive.element]);
+    owners.flat_map(|it| nvset::own_pairs(it, SetKind::Instance)).filter_map(NvPair::entry).collect()
 }
 
 /// Whether two primitives would control the same thing.
@@ -124,12 +135,17 @@ fn is_same_service(old: Object<'_>, new: Object<'_>) -> bool {
     }
 
     let [ours, theirs] = [old, new].map(parameters);
-    match (old.element.attr("class"), old.element.attr("type")) {
+    let is_same = |name: &str| ours.get(name) == theirs.get(name);
+    match agent(old) {
         // These agents control nothing, or something that is named after the resource.
-        (Some("stonith"), _)
-        | (Some("ocf"), Some("Dummy" | "Stateful" | "Delay" | "remote" | "healthcheck")) => false,
-        (Some("ocf"), Some("Filesystem")) => ours.get("device") == theirs.get("device"),
-        (None, _) => !ours.is_empty() && ours == theirs,
+        ["stonith", ..]
+        | ["ocf", _, "Dummy" | "Stateful" | "Delay" | "remote" | "healthcheck" | "attribute"] => false,
+        // A device has several names, so the mount point counts too.
+        ["ocf", _, "Filesystem"] => {
+            is_same("directory") || (is_same("device") && ours.get("fstype") != Some(&"tmpfs"))
+        }
+        ["ocf", _, "LVM-activate"] => is_same("vgname") && is_same("lvname"),
+        ["ocf", ..] if ours.is_empty() && template(new).is_some() => false,
         _ => ours == theirs,
     }
 }
