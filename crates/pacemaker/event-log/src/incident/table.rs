@@ -129,7 +129,7 @@ impl Row {
     /// Equal for two copies that need no merging.
     #[must_use]
     pub fn digest(&self) -> String {
-        crate::short_id(&serde_json::json!([self.version(), self.deliveries]).to_string())
+        crate::short_id(&serde_json::json!([self.incident.id, self.version(), self.deliveries]).to_string())
     }
 
     /// The end of an incident is final, so that a node which has missed it cannot reopen the alert.

@@ -267,3 +267,9 @@ fn a_node_whose_digests_were_not_answered_asks_the_keeper_again() {
     }
     assert_eq!(peer.table().rows, dc.incidents.table().rows);
 }
+
+#[test]
+fn incidents_with_the_same_course_have_different_digests() {
+    let digest = |id: &str| Row::new(Incident::new(id.into(), 0, Trigger::Unknown)).digest();
+    assert_ne!(digest("first"), digest("second"));
+}
