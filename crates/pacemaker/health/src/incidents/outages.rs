@@ -187,6 +187,11 @@ impl Outages {
         else {
             return;
         };
+        // A new keeper cannot tell from one start where else the service runs. A failure or the health will say so.
+        if service.nodes.is_empty() && service.outage.is_none() {
+            return;
+        }
+
         if !service.nodes.iter().any(|own| own == node) {
             service.nodes.push(node.into());
         }

@@ -273,3 +273,30 @@ fn incidents_with_the_same_course_have_different_digests() {
     let digest = |id: &str| Row::new(Incident::new(id.into(), 0, Trigger::Unknown)).digest();
     assert_ne!(digest("first"), digest("second"));
 }
+
+fn operation(resource: &str, operation: &str, node: &str, failure: Option<&str>) -> Entry {
+    let event = Event::Operation {
+        resource: resource.into(),
+        operation: operation.into(),
+        node: node.into(),
+        took_ms: 0,
+        failure: failure.map(str::to_string),
+        is_address: false,
+        active: None,
+    };
+    Entry::new(0, event)
+}
+
+#[test]
+fn a_new_keeper_does_not_take_a_restarted_instance_for_the_only_one() {
+    let clone = format!("<clone id='c'>{}</clone>", primitive("a", ""));
+    let active = event_log::Active { nodes: vec!["n1".into(), "n2".into()], promoted: Vec::new() };
+    let resources = [("a".into(), active)].into();
+    let mut dc = Dc::new(Options::default());
+    dc.start(Stored::default());
+
+    dc.note(operation("a", "start", "n2", None));
+    dc.note(Entry::new(0, Event::Lost { node: "n2".into(), noticed_after_ms: Some(1_000), resources }));
+    dc.run(&cib(&clone, "", ALONE), 10);
+    assert_eq!(dc.sent[0].row.incident.news(0), "a runs on n1; node n2 was lost");
+}
