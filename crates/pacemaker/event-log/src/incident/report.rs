@@ -169,6 +169,10 @@ impl Incident {
                 }
                 Some(it) if it.is_ongoing() => (0, "is", "are", "unavailable".into()),
                 _ if nodes.is_empty() => (1, "is", "are", "not in service".into()),
+                // What was measured may be only the end of the outage.
+                Some(it) if !it.is_unobserved && !self.unobserved.is_empty() => {
+                    (2, "runs", "run", format!("on {nodes} after an unknown downtime"))
+                }
                 Some(it) if !it.is_unobserved => {
                     (2, "runs", "run", format!("on {nodes} after {downtime} of downtime"))
                 }
@@ -208,8 +212,6 @@ impl Incident {
             };
             outage.is_ongoing() && !problems.iter().copied().chain(&self.cause).any(names)
         };
-        let had_no_quorum =
-            matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. });
         match self.state {
             State::Open => {
                 parts.extend(self.sentence(
@@ -232,7 +234,7 @@ impl Incident {
                 let observer = self.observer.as_deref().unwrap_or("this node");
                 parts.push(format!("{observer} was down or cut off, and did not observe the outcome"));
             }
-            State::Resolved if had_no_quorum => parts.push("quorum has returned".into()),
+            State::Resolved if self.had_no_quorum() => parts.push("quorum has returned".into()),
             State::Resolved if self.outages.is_empty() && !self.unobserved.is_empty() => {}
             State::Resolved if self.outages.is_empty() => parts.push("no downtime was observed".into()),
             State::Resolved => {
@@ -277,6 +279,10 @@ impl Incident {
             parts.push("not yet healthy again".into());
         }
         parts.join("; ")
+    }
+
+    fn had_no_quorum(&self) -> bool {
+        matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. })
     }
 
     /// A sentence about the resources whose outages are selected.
@@ -361,7 +367,8 @@ impl Incident {
         facts.push(format!("Outcome: {}", self.outcome(now_ms)));
         let mut text = section(&format!("Incident {} ({})", self.id, self.state), facts);
         text += &section("Next steps", self.next_steps());
-        text += &section("Affected resources", self.outages.iter().map(|outage| impact(outage, now_ms)));
+        let is_partial = self.had_no_quorum() && !self.unobserved.is_empty();
+        text += &section("Affected resources", self.outages.iter().map(|it| impact(it, is_partial, now_ms)));
         if !self.failures.is_empty() {
             text += "Failed operations\n";
             for failure in &self.failures {
@@ -406,9 +413,11 @@ fn section(title: &str, lines: impl IntoIterator<Item = String>) -> String {
     }
 }
 
-fn impact(outage: &Outage, now_ms: i64) -> String {
+/// With `is_partial`, the outage may have begun before it could be measured.
+fn impact(outage: &Outage, is_partial: bool, now_ms: i64) -> String {
     let Outage { resource, from_node, .. } = outage;
-    let time = duration(outage.downtime_ms(now_ms));
+    let measured = duration(outage.downtime_ms(now_ms));
+    let time = if is_partial { format!("at least {measured}") } else { measured };
     let (missing, back) =
         if outage.is_promotion { ("no promoted instance", "promoted") } else { ("unavailable", "running") };
     let course = match &outage.to_node {

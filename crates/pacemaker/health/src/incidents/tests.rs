@@ -300,3 +300,19 @@ fn a_new_keeper_does_not_take_a_restarted_instance_for_the_only_one() {
     dc.run(&cib(&clone, "", ALONE), 10);
     assert_eq!(dc.sent[0].row.incident.news(0), "a runs on n1; node n2 was lost");
 }
+
+#[test]
+fn the_time_since_quorum_returned_does_not_pass_for_the_downtime() {
+    let mut dc = Dc::new(Options::default());
+    dc.note(loss_of_holder());
+    dc.note(Entry::new(0, Event::Quorum { has: false }));
+    dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 60);
+    dc.run(&down(), 1);
+    dc.run(&pair(HEALTHY), 10);
+
+    let incident = &dc.sent.last().unwrap().row.incident;
+    let news = incident.news(0);
+    assert!(news.starts_with("a runs on n1 after an unknown downtime"), "{news}");
+    let report = incident.report(&[], dc.now.wall_ms, &|ms| ms.to_string());
+    assert!(report.contains("unavailable for at least 1"), "{report}");
+}
