@@ -85,6 +85,7 @@ impl Keeper {
                 self.claim_recovery(rows, decision, &mut step);
             }
         }
+        self.claim_siblings(rows, health);
 
         self.details.add(events, now_ms);
         for row in rows.iter_mut().rev() {
@@ -238,6 +239,28 @@ impl Keeper {
                 rows.iter_mut().rfind(|row| self.may_worsen(row) && details::acts_on(row, decision))
             {
                 row.claims.extend(claims);
+            }
+        }
+    }
+
+    /// Adds the outages of the other members of a failed group. If a move has already stopped them, no failure names them.
+    fn claim_siblings(&self, rows: &mut [Row], health: &Health) {
+        let owner = |id: &str| health.primitives.get(id).map(|it| &it.owner);
+        for outage in self.outages.all().filter(|it| it.is_ongoing() || it.to_node.is_some()) {
+            let claim = outage_claim(&outage.resource);
+            if grace::is_excused(health, &claim.subject) || rows.iter().any(|row| row.claims.contains(&claim))
+            {
+                continue;
+            }
+
+            let is_failed_sibling = |it: &Claim| {
+                it.severity == Severity::Critical
+                    && matches!(&it.subject, Subject::Resource(id) if owner(id) == owner(&outage.resource))
+            };
+            if let Some(row) =
+                rows.iter_mut().rfind(|row| self.may_worsen(row) && row.claims.iter().any(is_failed_sibling))
+            {
+                row.claims.push(claim);
             }
         }
     }

@@ -316,3 +316,20 @@ fn the_time_since_quorum_returned_does_not_pass_for_the_downtime() {
     let report = incident.report(&[], dc.now.wall_ms, &|ms| ms.to_string());
     assert!(report.contains("unavailable for at least 1"), "{report}");
 }
+
+#[test]
+fn a_failure_during_a_move_names_the_whole_group_and_no_other_service() {
+    let resources =
+        format!("<group id='g'>{}{}</group>{}", primitive("a", ""), primitive("b", ""), primitive("c", ""));
+    let running = cib(&resources, "", ["a:start:0 b:start:0 c:start:0", ""]);
+    let mut dc = Dc::new(Options::default());
+    dc.run(&running, 5);
+
+    for id in ["c", "b", "a"] {
+        dc.note(operation(id, "stop", "n1", None));
+    }
+    dc.note(operation("a", "start", "n2", Some("no such device")));
+    assert_eq!(dc.run(&cib(&resources, "", ["", ""]), 5), [Critical]);
+    assert_eq!(dc.sent[0].row.incident.unavailable().collect::<Vec<_>>(), ["a", "b"]);
+    assert_eq!(dc.run(&running, 10), [Info]);
+}
