@@ -60,6 +60,7 @@ impl Outages {
         for (id, _) in health.primitives.iter().filter(|(_, it)| it.is_service) {
             self.services.entry(id.clone()).or_default();
         }
+        self.learn_from_failed_stops(health, events);
         for entry in events {
             self.replay(health, entry);
         }
@@ -162,6 +163,30 @@ impl Outages {
             } else {
                 &active.nodes
             });
+        }
+    }
+
+    /// A DC that fails a stop is fenced. Only the stops tell its successor that the service and its group ran there.
+    fn learn_from_failed_stops(&mut self, health: &Health, events: &[Entry]) {
+        let owner = |id: &str| health.primitives.get(id).map(|it| &it.owner);
+        let mut failed = Vec::new();
+        for entry in events.iter().rev() {
+            // A failure has `active` if other instances of a clone were running.
+            let Event::Operation { resource, operation, node, failure, active: None, .. } = &entry.event
+            else {
+                continue;
+            };
+            if operation != "stop" {
+                continue;
+            }
+
+            let id = primitive_id(resource);
+            if failure.is_some() {
+                failed.push((owner(id), node));
+            }
+            if failed.contains(&(owner(id), node)) {
+                self.learn(health, id, &Active { nodes: vec![node.clone()], promoted: Vec::new() });
+            }
         }
     }
 

@@ -333,3 +333,22 @@ fn a_failure_during_a_move_names_the_whole_group_and_no_other_service() {
     assert_eq!(dc.sent[0].row.incident.unavailable().collect::<Vec<_>>(), ["a", "b"]);
     assert_eq!(dc.run(&running, 10), [Info]);
 }
+
+#[test]
+fn a_new_keeper_measures_the_outage_of_a_group_that_its_predecessor_failed_to_stop() {
+    let group = format!("<group id='g'>{}{}</group>", primitive("a", ""), primitive("b", ""));
+    let mut dc = Dc::new(Options::default());
+    dc.start(Stored::default());
+    dc.note(operation("b", "stop", "n2", None));
+    dc.note(operation("a", "stop", "n2", Some("busy")));
+
+    dc.now.monotonic_ms += 9_000;
+    dc.now.wall_ms += 9_000;
+    dc.note(loss());
+    dc.note(operation("a", "start", "n1", None));
+    dc.note(operation("b", "start", "n1", None));
+    dc.run(&cib(&group, "", ["a:start:0 b:start:0", "offline"]), 10);
+
+    let news = dc.sent[0].row.incident.news(dc.now.wall_ms);
+    assert!(news.starts_with("a, b run on n1 after 9"), "{news}");
+}
