@@ -436,6 +436,24 @@ fn a_daemon_that_ends_after_its_start_returns_to_the_intact_node() {
 }
 
 #[test]
+fn an_unrelated_failure_does_not_stop_a_service_that_has_waited_for_its_node() {
+    const DRAIN: &str = "relevo drain nodo2.example.com";
+    /// Once the standby has ended, `other` ends after each start.
+    const DAMAGE: &str = "timeout 120 sh -c 'while crm_mon -1 | grep -q standby; do sleep 0.2; done; \
+         while sleep 0.2; do rm -f /run/recorder-other; done' >/dev/null 2>&1 </dev/null & true";
+    let Some(c) = cluster_with_recorder("unrelated") else { return };
+
+    let text = "primitive tied Recorder op monitor interval=10\nlocation only tied -inf: nodo1.example.com\n\
+         primitive other Recorder op monitor interval=1\nlocation home other 50: nodo1.example.com";
+    c.ok("nodo1", &format!("echo '{text}' | relevo apply - --yes"));
+    c.ok("nodo1", &format!("{DRAIN} --allow-stop tied"));
+
+    c.ok("nodo1", DAMAGE);
+    fails(&c, &format!("{DRAIN} --undo"), "other");
+    c.ok("nodo2", "test -e /run/recorder-tied");
+}
+
+#[test]
 fn the_first_result_of_a_check_is_awaited() {
     let Some(c) = cluster("first-result", 2) else { return };
     c.ok("nodo1", "relevo vip add --yes 172.31.0.101 --gateway 172.31.0.1");

@@ -229,7 +229,11 @@ pub fn undo_drain(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<(), E
     let returned = procedure::verify(env, &goal, |env| require_returned(watch.observe(env)?, &node));
     let outcome = returned.and_then(|view| watch.await_monitors(env, view, &changes, timeout_s));
     if outcome.is_err() && view.is_in_standby(&node) && !watch.affected().is_subset(&down_before) {
-        procedure::attempt(env, |env| drain_again(env, &node, &(&down_before | &excused), timeout_s));
+        // The failure of a resource that the return has left alone may be a coincidence. It does not justify stopping the
+        // services that have waited for the node.
+        let is_consequence = changes.iter().any(|it| watch.affected().contains(&it.resource));
+        let may_stop = if is_consequence { &down_before | &excused } else { excused.clone() };
+        procedure::attempt(env, |env| drain_again(env, &node, &may_stop, timeout_s));
     }
 
     env.info(DrainReport::Returned { node, health: outcome?.health.summary() });
