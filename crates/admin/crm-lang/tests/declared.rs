@@ -184,6 +184,22 @@ fn what_the_file_does_not_define_keeps_its_meaning() {
 }
 
 #[test]
+fn a_second_resource_for_one_service_is_refused() {
+    for (old, new, is_refused) in [
+        ("Filesystem device=/dev/x directory=/x", "Filesystem device=/dev/y directory=/x/", true),
+        ("Filesystem device=/dev/x directory=/x", "Filesystem device=/dev/y directory=/x/y", false),
+        ("LVM-activate vgname=v", "LVM-activate vgname=v lvname=one", true),
+        ("LVM-activate vgname=v lvname=one", "LVM-activate vgname=v lvname=two", false),
+        ("nginx", "@t", true),
+        ("@t", "@t", false),
+    ] {
+        let doc = configured(&format!("rsc_template t nginx\nprimitive a {old}"));
+        let error = apply(&doc, &format!("primitive b {new}"), false).err();
+        assert_eq!(error.map(|it| it.contains("b would run beside a")), is_refused.then_some(true), "{new}");
+    }
+}
+
+#[test]
 fn a_ban_is_never_lost() {
     const FILE: &str =
         "primitive one Dummy\nprimitive two Dummy\ngroup pair one two\nprimitive lone Stateful";

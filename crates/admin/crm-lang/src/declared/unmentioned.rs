@@ -2,6 +2,7 @@
 //! neither of them describes.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::path::Path;
 
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::renamed;
@@ -136,16 +137,20 @@ fn is_same_service(old: Object<'_>, new: Object<'_>) -> bool {
 
     let [ours, theirs] = [old, new].map(parameters);
     let is_same = |name: &str| ours.get(name) == theirs.get(name);
+    let is_same_path = |name: &str| ours.get(name).map(Path::new) == theirs.get(name).map(Path::new);
     match agent(old) {
         // These agents control nothing, or something that is named after the resource.
         ["stonith", ..]
         | ["ocf", _, "Dummy" | "Stateful" | "Delay" | "remote" | "healthcheck" | "attribute"] => false,
         // A device has several names, so the mount point counts too.
         ["ocf", _, "Filesystem"] => {
-            is_same("directory") || (is_same("device") && ours.get("fstype") != Some(&"tmpfs"))
+            is_same_path("directory") || (is_same_path("device") && ours.get("fstype") != Some(&"tmpfs"))
         }
-        ["ocf", _, "LVM-activate"] => is_same("vgname") && is_same("lvname"),
-        ["ocf", ..] if ours.is_empty() && template(new).is_some() => false,
+        ["ocf", _, "LVM-activate"] => {
+            let covers_group = !ours.contains_key("lvname") || !theirs.contains_key("lvname");
+            is_same("vgname") && (covers_group || is_same("lvname"))
+        }
+        ["ocf", ..] if ours.is_empty() && template(old).is_some() && template(new).is_some() => false,
         _ => ours == theirs,
     }
 }
