@@ -26,7 +26,7 @@ pub enum Error {
     )]
     Stranded { member: String, container: String },
     #[error(
-        "{new} would run beside {old}, which controls the same service and which the file does not define; a rename requires \
+        "{new} would run beside {old}, which may control the same service and which the file does not define; a rename requires \
          --prune. To keep both, define both"
     )]
     Duplicate { new: String, old: String },

@@ -190,6 +190,8 @@ fn a_second_resource_for_one_service_is_refused() {
         ("Filesystem device=/dev/x directory=/x", "Filesystem device=/dev/y directory=/x/y", false),
         ("LVM-activate vgname=v", "LVM-activate vgname=v lvname=one", true),
         ("LVM-activate vgname=v lvname=one", "LVM-activate vgname=v lvname=two", false),
+        ("pgsql pgdata=/a", "pgsql pgdata=/a pgport=5432", true),
+        ("pgsql pgdata=/a", "pgsql pgdata=/b pgport=5433", false),
         ("nginx", "@t", true),
         ("@t", "@t", false),
     ] {

@@ -129,7 +129,7 @@ fn parameters(primitive: Object<'_>) -> BTreeMap<&str, &str> {
     owners.flat_map(|it| nvset::own_pairs(it, SetKind::Instance)).filter_map(NvPair::entry).collect()
 }
 
-/// Whether two primitives would control the same thing.
+/// Whether two primitives may control the same thing.
 fn is_same_service(old: Object<'_>, new: Object<'_>) -> bool {
     if old.kind != Kind::Primitive || agent(old) != agent(new) {
         return false;
@@ -151,6 +151,7 @@ fn is_same_service(old: Object<'_>, new: Object<'_>) -> bool {
             is_same("vgname") && (covers_group || is_same("lvname"))
         }
         ["ocf", ..] if ours.is_empty() && template(old).is_some() && template(new).is_some() => false,
-        _ => ours == theirs,
+        // A parameter that only one of them sets may merely repeat the agent's default.
+        _ => ours.keys().all(|name| is_same(name)) || theirs.keys().all(|name| is_same(name)),
     }
 }
