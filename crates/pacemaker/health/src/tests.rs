@@ -169,6 +169,21 @@ fn nothing_is_reported_while_the_whole_cluster_shuts_down() {
     assert!(!may_report(&with_attribute(&failed, "shutdown", "1")));
 }
 
+#[test]
+fn a_shutdown_of_the_cluster_that_waits_for_the_fencing_of_the_dc_is_reported() {
+    let resources = primitive("a", "") + &primitive("b", "");
+    let fenced = cib(&resources, "", ["a:stop:1", "offline"])
+        .replace("name='stonith-enabled' value='false'", "name='stonith-enabled' value='true'");
+    let stuck = with_attribute(&fenced, "shutdown", "1");
+
+    let state = ClusterState::read(Document::parse(&stuck).unwrap(), &scheduler::Settings::default());
+    assert!(is_reportable(&state, &["n1".into()]));
+
+    let health = health(&stuck, &[]);
+    assert_eq!(health.problems[0].reason, Reason::NodeUnclean);
+    assert_eq!(health.services["b"], Level::Down, "an earlier outage must not be resolved");
+}
+
 pub(crate) fn with_property(cib: &str, name: &str, value: &str) -> String {
     cib.replace(
         "</cluster_property_set>",
