@@ -1,6 +1,6 @@
 //! Measures outages. The health says whether a service works, and the events since the previous health say since when.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base::FenceAction;
 use event_log::history::{Interval, OPEN, Outage, primitive_id};
@@ -61,6 +61,7 @@ impl Outages {
             self.services.entry(id.clone()).or_default();
         }
         self.learn_from_failed_stops(health, events);
+        self.learn_from_demotions(health, events);
         for entry in events {
             self.replay(health, entry);
         }
@@ -120,6 +121,7 @@ impl Outages {
                     ("stop" | "demote", _) => {
                         self.leave(health, id, node, at_ms.saturating_sub_unsigned(*took_ms))
                     }
+                    ("monitor", Some(_)) if ignores_failure(health, id) => {}
                     ("monitor" | "asyncmon" | "start" | "promote", Some(_)) => {
                         self.leave(health, id, node, at_ms)
                     }
@@ -190,6 +192,30 @@ impl Outages {
         }
     }
 
+    /// Likewise, only the demotions on that node tell the successor that it had the primary.
+    fn learn_from_demotions(&mut self, health: &Health, events: &[Entry]) {
+        let mut failed_nodes = BTreeSet::new();
+        let mut demoted = BTreeSet::new();
+        let mut promoted = BTreeSet::new();
+        for entry in events {
+            let Event::Operation { resource, operation, node, failure, .. } = &entry.event else { continue };
+            match (operation.as_str(), failure) {
+                ("stop", Some(_)) => failed_nodes.insert(node),
+                ("demote", _) => demoted.insert((primitive_id(resource), node)),
+                ("promote", None) => promoted.insert((primitive_id(resource), node)),
+                _ => continue,
+            };
+        }
+
+        for (id, node) in demoted.into_iter().filter(|(_, node)| failed_nodes.contains(node)) {
+            let Some(primitive) = health.primitives.get(id) else { continue };
+            // A primary that was not promoted in this time has served the clients throughout.
+            if primitive.place.nodes.iter().all(|it| promoted.contains(&(id, it))) {
+                self.learn(health, id, &Active { nodes: Vec::new(), promoted: vec![node.clone()] });
+            }
+        }
+    }
+
     fn lose(&mut self, health: &Health, node: &str, at_ms: i64) {
         let hit = self.services.iter().filter(|(_, it)| it.nodes.iter().any(|own| own == node));
         for id in hit.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
@@ -249,6 +275,11 @@ impl Outages {
 
 fn is_promotable(health: &Health, id: &str) -> bool {
     health.primitives.get(id).is_some_and(|it| it.is_promotable)
+}
+
+fn ignores_failure(health: &Health, id: &str) -> bool {
+    let mut problems = health.problems.iter().chain(&health.accepted);
+    problems.any(|it| it.reason == Reason::FailureIgnored && it.resource.as_deref() == Some(id))
 }
 
 fn began_ms(problem: &Problem, noticed_ms: i64) -> i64 {

@@ -352,3 +352,41 @@ fn a_new_keeper_measures_the_outage_of_a_group_that_its_predecessor_failed_to_st
     let news = dc.sent[0].row.incident.news(dc.now.wall_ms);
     assert!(news.starts_with("a, b run on n1 after 9"), "{news}");
 }
+
+#[test]
+fn a_new_keeper_measures_the_time_without_a_primary_after_a_failed_stop() {
+    let promotable =
+        "<meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/></meta_attributes>";
+    let clone = format!("<clone id='c'>{promotable}{}</clone>", primitive("a", ""));
+
+    for was_only_primary in [true, false] {
+        let mut dc = Dc::new(Options::default());
+        dc.start(Stored::default());
+        dc.note(operation("a", "demote", "n2", None));
+        dc.note(operation("a", "stop", "n2", Some("busy")));
+
+        dc.now.monotonic_ms += 9_000;
+        dc.now.wall_ms += 9_000;
+        dc.note(loss());
+        if was_only_primary {
+            dc.note(operation("a", "promote", "n1", None));
+        }
+        dc.run(&cib(&clone, "", ["a:promote:0", "offline"]), 10);
+
+        let downtime_s = dc.sent[0].row.incident.downtime_ms(dc.now.wall_ms) / 1_000;
+        assert_eq!(downtime_s, if was_only_primary { 9 } else { 0 });
+    }
+}
+
+#[test]
+fn an_ignored_failure_of_a_monitor_is_no_outage() {
+    let monitor = "<operations><op id='m' name='monitor' interval='1s' on-fail='ignore'/></operations>";
+    let failing = cib(&primitive("a", monitor), "", ["a:monitor:1", ""])
+        .replace("interval='0'", "interval='1000'")
+        .replace("a_monitor_0", "a_monitor_1000");
+
+    let mut dc = Dc::new(Options::default());
+    dc.note(operation("a", "monitor", "n1", Some("read-only")));
+    assert_eq!(dc.run(&failing, 10), [Warning]);
+    assert_eq!(dc.sent[0].row.incident.outages, []);
+}
