@@ -48,7 +48,9 @@ impl<'d> Unmentioned<'d> {
                 return Err(Error::Redirected(old.id().into()));
             }
             if let Some(twin) = self.created.iter().find(|it| is_same_service(old, **it)) {
-                return Err(Error::Duplicate { new: twin.id().into(), old: old.id().into() });
+                let definition = self.definitions.iter().find(|it| it.object().key() == twin.key());
+                let error = Error::Duplicate { new: twin.id().into(), old: old.id().into() };
+                return Err(error.at(definition.and_then(|it| it.line)));
             }
         }
         Ok(())
