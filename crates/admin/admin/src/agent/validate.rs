@@ -153,7 +153,9 @@ pub fn instance_attributes(
         .filter(|old| !(fixes_action && old.name == "action"))
         .map(|old| common::deprecated_option(&old.name, &old.deprecated_by, kind));
 
-    unknown_names(metadata, given, current, kind, &mut reports);
+    if metadata.exists {
+        unknown_names(metadata, given, current, kind, &mut reports);
+    }
     reports.extend(deprecations);
     missing_names(metadata, given, &after, resource.is_some(), kind, &mut reports);
     if fixes_action {

@@ -51,7 +51,7 @@ pub(super) fn prepare(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
     let newcomer = [host];
     require_available(env, &newcomer)?;
     share_key(env, &newcomer)?;
-    run_service(env, &newcomer, [Action::Enable, Action::Start])
+    run_service(env, &newcomer, [Action::Start, Action::Enable])
 }
 
 /// Refuses a host that lacks the service or belongs to a cluster. This cannot be forced, because its key would be replaced.
@@ -60,7 +60,10 @@ fn require_available(env: &mut Env<'_>, newcomers: &[Host]) -> Result<(), Error>
     for (node, state) in hosts::query(env, newcomers, &mut obstacles)? {
         if state["services"][SERVICE]["installed"] != true {
             let service_list = vec![SERVICE.into()];
-            obstacles.push(Report::new(HostCheckReport::NotInstalled { node: node.clone(), service_list }));
+            let report = Report::new(HostCheckReport::NotInstalled { node: node.clone(), service_list });
+            let advice =
+                format!("install the package pacemaker-remote on {node}, then run this command again");
+            obstacles.push(report.try_next(advice));
         }
         obstacles.extend(hosts::in_use(&node, &state).map(Report::new));
     }
