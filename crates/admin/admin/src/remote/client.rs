@@ -304,10 +304,10 @@ mod tests {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let host = Host { address: "127.0.0.1".into(), port, ..Host::unknown("n1") };
-        let call = Call { host, path: "x".into(), body: Body::None, timeout: Duration::from_millis(200) };
+        let call = Call { host, path: "x".into(), body: Body::None, timeout: Duration::from_secs(6) };
         let mut errors = Vec::new();
         Client::new().unwrap().run(vec![call], |_, reply| errors.push(reply.unwrap_err().to_string()));
-        assert!(errors[0].contains("Operation timed out after 200 milliseconds"), "{errors:?}");
+        assert!(errors[0].contains("Operation timed out after 6000 milliseconds"), "{errors:?}");
     }
 
     #[test]
