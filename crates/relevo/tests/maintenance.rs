@@ -374,7 +374,7 @@ fn a_node_returns_only_when_that_disturbs_nothing() {
     let Some(c) = cluster_with_recorder("undo") else { return };
     let define = |text: &str| c.ok("nodo1", &format!("echo '{text}' | relevo apply - --yes"));
     define(
-        "primitive vm Recorder meta allow-migrate=true op migrate_from timeout=120\nlocation home vm 50: nodo2.example.com\n\
+        "primitive vm Recorder hard=vm meta allow-migrate=true op migrate_from timeout=120\nlocation home vm 50: nodo2.example.com\n\
          primitive web Recorder hard=web\nclone webs web",
     );
 
