@@ -33,9 +33,13 @@ impl Cluster {
              <resources>{resources}</resources><constraints/></configuration><status/></cib>"
         );
         std::fs::write(directory.join("cib.xml"), cib).unwrap();
-        let (corosync_conf, qdevice_certificates) =
-            (directory.join("corosync.conf"), directory.join("nssdb"));
-        Cluster { paths: Paths { corosync_conf, qdevice_certificates, ..Paths::default() }, directory }
+        let paths = Paths {
+            corosync_conf: directory.join("corosync.conf"),
+            qdevice_certificates: directory.join("nssdb"),
+            known_hosts: directory.join("known-hosts"),
+            ..Paths::default()
+        };
+        Cluster { paths, directory }
     }
 
     /// The result, unless the call failed, and all reports in their serialised form.

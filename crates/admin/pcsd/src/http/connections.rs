@@ -198,8 +198,10 @@ pub fn listen_locally(path: &Path) -> std::io::Result<UnixListener> {
     }
     let listener = UnixListener::bind(path)?;
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o660))?;
-    // If the group does not exist, only root can use the socket.
-    std::os::unix::fs::chown(path, None, sys::accounts::group_id("haclient"))?;
+    // If the group does not exist, only root can use the socket. Another owner may not change its group.
+    if std::os::unix::fs::MetadataExt::uid(&path.metadata()?) == 0 {
+        std::os::unix::fs::chown(path, None, sys::accounts::group_id("haclient"))?;
+    }
     Ok(listener)
 }
 
