@@ -42,6 +42,7 @@ const TARGETS: &[(&str, Target)] = &[
     ("vip", texts::vip),
     ("keepalived", texts::keepalived),
     ("files", texts::files),
+    ("http", messages::http),
 ];
 
 fn chosen() -> Target {

@@ -76,3 +76,13 @@ pub fn recording(data: &[u8]) {
     let mut replay = replay.in_spite_of_differences();
     while let Ok(Some(_)) = replay.step() {}
 }
+
+/// The response to an HTTP check.
+pub fn http(data: &[u8]) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+    runtime.block_on(async {
+        if let Ok(response) = agents::healthcheck::response::Response::begin(data).await {
+            let _ = response.judge().await;
+        }
+    });
+}

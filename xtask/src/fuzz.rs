@@ -35,7 +35,10 @@ const TARGETS: &[&str] = &[
     "crm",
     "events",
     "rule",
+    "vip",
+    "keepalived",
     "files",
+    "http",
 ];
 /// Instrumentation that libFuzzer needs, in options of the ordinary compiler.
 const FLAGS: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \

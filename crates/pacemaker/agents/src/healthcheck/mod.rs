@@ -7,7 +7,7 @@ mod check;
 mod level;
 pub(crate) mod network;
 pub(crate) mod process;
-mod response;
+pub mod response;
 pub(crate) mod tracker;
 pub(crate) mod verdict;
 mod watcher;

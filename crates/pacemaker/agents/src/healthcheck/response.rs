@@ -22,7 +22,7 @@ enum Framing {
     Close,
 }
 
-pub(super) struct Response<S> {
+pub struct Response<S> {
     stream: Take<BufReader<S>>,
     status: u16,
 }
@@ -41,6 +41,9 @@ fn status_of(line: &str) -> Option<u16> {
 
 impl<S: AsyncRead + Unpin> Response<S> {
     /// Reads up to the final status, which informational responses may precede.
+    ///
+    /// # Errors
+    /// The connection ends before a status, or the server does not speak HTTP.
     pub async fn begin(stream: S) -> io::Result<Response<S>> {
         let mut response = Response { stream: BufReader::new(stream).take(LIMIT_BYTES), status: 0 };
         loop {
@@ -55,6 +58,9 @@ impl<S: AsyncRead + Unpin> Response<S> {
 
     /// Succeeds if the status is good. Waits for an announced body or the end of the connection, so that the check times out on a
     /// server that hangs after its headers.
+    ///
+    /// # Errors
+    /// The status is neither a success nor a redirection.
     pub async fn judge(mut self) -> io::Result<()> {
         require_success(self.status)?;
 
