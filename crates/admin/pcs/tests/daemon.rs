@@ -23,18 +23,21 @@ use base64::Engine;
 use pcsd::settings::{Places, Settings};
 use serde_json::{Value, json};
 
-/// Set for the commands that the daemon runs.
+/// Set to the daemon's directory for the commands that it runs.
 const CHILD: &str = "RELEVO_TEST_OF_DAEMON";
 const TOKEN: &str = "0123456789abcdef";
 const SECRET: &str = "hush-hush";
 
 fn main() {
     let mut words = std::env::args_os().skip(1);
-    if std::env::var_os(CHILD).is_some() {
+    if let Some(directory) = std::env::var_os(CHILD) {
         assert!(std::env::args().all(|word| !word.contains(SECRET)), "a password is in the process list");
         let program = words.next().unwrap_or_default();
         let code = match program.to_str() {
             Some("pcs") => pcs::main(words.collect()),
+            Some("pcsd") if std::env::args().any(|word| word == "--worker") => {
+                pcsd::worker_main(directory.as_ref())
+            }
             Some("pcsd") => pcsd::main(words.collect()),
             _ => 127,
         };
@@ -135,7 +138,7 @@ impl Desk {
         // SAFETY: no other thread exists yet.
         #[allow(unsafe_code, reason = "the commands of the daemon learn by it where they work")]
         unsafe {
-            std::env::set_var(CHILD, "1");
+            std::env::set_var(CHILD, &folder);
             std::env::set_var("CIB_file", folder.join("cib.xml"));
         }
         std::thread::spawn(move || pcsd::server::run(&settings).unwrap());

@@ -23,6 +23,7 @@ mod worker;
 use std::ffi::OsString;
 
 pub use monitoring::token::main as metrics_token_main;
+pub use worker::process::main as worker_main;
 
 const EXIT_USAGE: i32 = 64;
 
@@ -51,7 +52,9 @@ pub fn main(args: Vec<OsString>) -> i32 {
             }
             // Internal: the child process that checks a password.
             Ok(Some(Long(auth::user::CHECK_PASSWORD))) => return auth::user::check_password_child(),
-            Ok(Some(Long(worker::protocol::OPTION))) => return worker::process::main(),
+            Ok(Some(Long(worker::protocol::OPTION))) => {
+                return worker_main(&settings::Places::default().directory);
+            }
             Ok(Some(Long(admin::remote::ssh::OPTION))) => return remote::one_call::main(),
             Ok(Some(Long("help") | Short('h'))) => {
                 sys::outln!(

@@ -1,6 +1,7 @@
 //! The main function of a worker.
 
 use std::io::Read;
+use std::path::Path;
 
 use admin::live::LiveStore;
 use admin::store::{FileStore, Store, StoreError};
@@ -13,7 +14,6 @@ use super::{execute, preview, progress, status};
 use crate::auth::access;
 use crate::auth::user::User;
 use crate::monitoring::metrics;
-use crate::settings::Places;
 
 /// The largest HTTP body, with room for its encoding.
 const MAX_REQUEST_BYTES: u64 = 64 << 20;
@@ -45,8 +45,8 @@ impl Reporter for Pipe {
     }
 }
 
-/// Serves the request on standard input, and returns the exit status.
-pub fn main() -> i32 {
+/// Serves the request on standard input, and returns the exit status. `directory` has the daemon's permissions.
+pub fn main(directory: &Path) -> i32 {
     let mut bytes = Vec::new();
     let read = std::io::stdin().take(MAX_REQUEST_BYTES).read_to_end(&mut bytes);
     // The error is not printed, because it may quote a secret from the request.
@@ -54,7 +54,7 @@ pub fn main() -> i32 {
         sys::errln!("pcsd --{OPTION}: invalid request");
         return 1;
     };
-    match serve(request) {
+    match serve(directory, request) {
         Ok(result) => send(&Line::Succeeded(result)),
         Err(error) => {
             error.into_reports().into_iter().for_each(|report| Pipe.report(report));
@@ -71,9 +71,9 @@ fn user() -> User {
     User { name: variable("CIB_user"), groups }
 }
 
-fn serve(request: Request) -> Result<Value, Error> {
-    let (directory, user) = (Places::default().directory, user());
-    if !request.privileges().into_iter().all(|privilege| access::may(&directory, &user, privilege)) {
+fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
+    let user = user();
+    if !request.privileges().into_iter().all(|privilege| access::may(directory, &user, privilege)) {
         return Err(Error::failed(api::ApiReport::NotAuthorized));
     }
     let place = Place::chosen(None).map_err(|error| StoreError::Unreadable(error.to_string()))?;
