@@ -18,9 +18,11 @@ use std::path::{Path, PathBuf};
 use crate::run::{command, is_root, root, target};
 use table::Table;
 
-const PAGE: &str = "docs/reference/benchmarks.md";
+/// The page for users, and the page with the long tables of single components.
+const USER_PAGE: &str = "docs/reference/benchmarks.md";
+const COMPONENT_PAGE: &str = "docs/internals/measurements.md";
 
-/// Runs one benchmark or all, prints the tables and writes them to the benchmarks page.
+/// Runs one benchmark or all, prints the tables and writes them to their pages.
 ///
 /// # Errors
 /// The name is unknown, or the benchmark failed.
@@ -39,7 +41,7 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
     let program = install(&built.unwrap_or_else(|| target().join("release/relevo")))?;
     if matches!(wanted, "scheduler" | "all") {
         eprintln!("\n▸ bench scheduler (some minutes, most of them upstream's)");
-        scheduler::run(&program, &root().join(PAGE))?;
+        scheduler::run(&program, &root().join(COMPONENT_PAGE))?;
     }
     if matches!(wanted, "ring" | "all") {
         eprintln!(
@@ -49,15 +51,14 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         let (table, is_all) = ring::run(&program, rest)?;
         println!("{}", table.text());
         if is_all {
-            keep(&table, "ring")?;
+            keep("ring", &table.text())?;
         }
     }
     if matches!(wanted, "page" | "all") {
         eprintln!("\n▸ bench page: the web UI with many viewers (a minute)");
         let text = page::run(&program)?;
         println!("{text}");
-        table::write_section(&root().join(PAGE), "page", &text)
-            .map_err(|error| format!("{PAGE}: {error}"))?;
+        keep("page", &text)?;
     }
     if matches!(wanted, "vip" | "vip-instances" | "all") {
         eprintln!(
@@ -65,14 +66,13 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         );
         let text = vip_instances::run(&program)?;
         println!("{text}");
-        table::write_section(&root().join(PAGE), "vip-instances", &text)
-            .map_err(|error| format!("{PAGE}: {error}"))?;
+        keep("vip-instances", &text)?;
     }
     if matches!(wanted, "vip" | "all") {
         eprintln!("\n▸ bench vip: Relevo and keepalived (about six minutes)");
         let text = vip::run(&program)?;
         println!("{text}");
-        table::write_section(&root().join(PAGE), "vip", &text).map_err(|error| format!("{PAGE}: {error}"))?;
+        keep("vip", &text)?;
     }
     type Bench = fn(&Path) -> Result<Table, String>;
     let all: [(&str, Bench); 5] = [
@@ -92,7 +92,7 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         eprintln!("\n▸ bench {name}: first Relevo, then upstream (some minutes)");
         let table = bench(&program)?;
         println!("{}", table.text());
-        keep(&table, name)?;
+        keep(name, &table.text())?;
     }
     Ok(())
 }
@@ -112,6 +112,7 @@ fn install(from: &Path) -> Result<PathBuf, String> {
     Ok(to)
 }
 
-fn keep(table: &Table, name: &str) -> Result<(), String> {
-    table.write_into(&root().join(PAGE), name).map_err(|error| format!("{PAGE}: {error}"))
+fn keep(name: &str, text: &str) -> Result<(), String> {
+    let page = if matches!(name, "cli" | "page" | "remotes" | "ring") { COMPONENT_PAGE } else { USER_PAGE };
+    table::write_section(&root().join(page), name, text).map_err(|error| format!("{page}: {error}"))
 }

@@ -27,12 +27,21 @@ pub fn median(values: &[f64]) -> Option<f64> {
     sorted.get(sorted.len() / 2).copied()
 }
 
+/// Omits the decimal place from 100 on, where it is far below the variation between runs.
+fn rounded(value: f64) -> String {
+    if value < 100.0 { format!("{value:.1}") } else { format!("{value:.0}") }
+}
+
 /// The median and the range.
 pub fn show(values: &[f64]) -> String {
     let Some(middle) = median(values) else { return "–".into() };
     let least = values.iter().copied().fold(f64::INFINITY, f64::min);
     let most = values.iter().copied().fold(0.0, f64::max);
-    if values.len() == 1 { format!("{middle:.1}") } else { format!("{middle:.1} ({least:.1}–{most:.1})") }
+    if values.len() == 1 {
+        rounded(middle)
+    } else {
+        format!("{} ({}–{})", rounded(middle), rounded(least), rounded(most))
+    }
 }
 
 impl Row {
@@ -40,9 +49,9 @@ impl Row {
     pub fn text(&self) -> String {
         let ratio = match (median(&self.ours), median(&self.theirs)) {
             (Some(ours), Some(theirs)) if self.more_is_better && theirs > 0.0 => {
-                format!("{:.1}×", ours / theirs)
+                format!("{}×", rounded(ours / theirs))
             }
-            (Some(ours), Some(theirs)) if ours > 0.0 => format!("{:.1}×", theirs / ours),
+            (Some(ours), Some(theirs)) if ours > 0.0 => format!("{}×", rounded(theirs / ours)),
             _ => "–".into(),
         };
         format!("| {} | {} | {} | {ratio} |", self.what, show(&self.ours), show(&self.theirs))
@@ -59,14 +68,6 @@ impl Table {
             text.push('\n');
         }
         text
-    }
-
-    /// Writes the table into the page, replacing that of an earlier run.
-    ///
-    /// # Errors
-    /// On an I/O error.
-    pub fn write_into(&self, page: &Path, name: &str) -> io::Result<()> {
-        write_section(page, name, &self.text())
     }
 }
 
@@ -97,5 +98,6 @@ mod tests {
             Row { what: "x".into(), ours: vec![3.0, 1.0, 2.0], theirs: vec![20.0], more_is_better: false };
         let table = Table { title: "T".into(), unit: "ms", rows: vec![row] };
         assert!(table.text().contains("| x | 2.0 (1.0–3.0) | 20.0 | 10.0× |"));
+        assert_eq!(show(&[99.9, 144.2, 165.7]), "144 (99.9–166)");
     }
 }
