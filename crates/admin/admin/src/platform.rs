@@ -29,9 +29,9 @@ impl Platform {
     pub fn detect() -> Platform {
         let read = |name: &str| std::fs::read_to_string(Path::new(DMI).join(name)).unwrap_or_default();
         let firmware = ["sys_vendor", "product_name", "bios_version", "chassis_asset_tag"].map(read).concat();
-        let is_virtual = std::fs::read_to_string("/proc/cpuinfo")
-            .is_ok_and(|text| text.split_whitespace().any(|flag| flag == "hypervisor"));
-        Platform::of(&firmware, is_virtual)
+        let processors = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+        let boards = std::fs::read_to_string("/proc/device-tree/compatible").unwrap_or_default();
+        Platform::of(&firmware, has_hypervisor(&processors, &boards))
     }
 
     fn of(firmware: &str, is_virtual: bool) -> Platform {
@@ -46,6 +46,7 @@ impl Platform {
             ("qemu", Platform::Kvm),
             ("kvm", Platform::Kvm),
             ("hvm domu", Platform::Xen),
+            ("virtual machine", Platform::OtherHypervisor),
         ];
         let firmware = firmware.to_ascii_lowercase();
         let unknown = if is_virtual { Platform::OtherHypervisor } else { Platform::Physical };
@@ -88,9 +89,26 @@ impl Platform {
     }
 }
 
+/// Only x86 has a processor flag for this. An arm64 guest that boots without firmware has a virtual board in its device tree.
+fn has_hypervisor(processors: &str, boards: &str) -> bool {
+    processors.split_whitespace().any(|flag| flag == "hypervisor")
+        || boards.split('\0').any(|board| matches!(board, "linux,dummy-virt" | "xen,xenvm"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn arm64_guests_are_recognised_without_a_processor_flag() {
+        let processors = "Features\t: fp asimd\n";
+        assert!(has_hypervisor(processors, "linux,dummy-virt\0"));
+        assert!(!has_hypervisor(processors, "raspberrypi,4-model-b\0brcm,bcm2711\0"));
+        assert_eq!(
+            Platform::of("Microsoft Corporation\nVirtual Machine\n", false),
+            Platform::OtherHypervisor
+        );
+    }
 
     #[test]
     fn clouds_are_distinguished_from_their_hypervisors() {
