@@ -65,19 +65,23 @@ const UNPACKED: &str = "openssh-server";
 /// The major version of Node.js that the packages in `tests/tools` need.
 const OLDEST_NODE: u32 = 20;
 
-/// Further packages for `--full`: to build and test Relevo's packages, for the fuzzer, and for bundles.
+/// Further packages for `--full`: to build and test Relevo's packages, for the fuzzer, for bundles, and for arm64.
 pub const FOR_FULL: &[&str] = &[
     "ansible-core",
     "apt-utils",
     "binutils",
+    "cpio",
     "crun",
     "debhelper",
     "dnf",
     "e2fsprogs",
     "g++",
+    "gcc-aarch64-linux-gnu",
     "iptables",
+    "libc6-dev-arm64-cross",
     "lintian",
     "podman",
+    "qemu-system-arm",
     "qemu-system-x86",
     "rpm",
     "systemd-container",

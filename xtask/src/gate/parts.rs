@@ -95,5 +95,11 @@ pub fn all(artifact: &Path) -> Result<Vec<Part>, String> {
     }
 
     parts.extend(OF_SOURCE.iter().map(task));
+
+    for name in ["unit", "failover"] {
+        let mut runner = Command::new("tests/arm64/run.sh");
+        runner.arg(name);
+        parts.push(part(format!("source/arm64/{name}"), 120, runner));
+    }
     Ok(parts)
 }
