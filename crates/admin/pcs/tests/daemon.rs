@@ -52,7 +52,11 @@ fn main() {
     }
     hide_service_manager();
     let desk = Desk::open();
-    for (name, test) in TESTS {
+    let mut tests = TESTS.to_vec();
+    if test_support::has_root() {
+        tests.extend(ROOT_TESTS);
+    }
+    for (name, test) in &tests {
         test(&desk);
         println!("test {name} ... ok");
     }
@@ -62,7 +66,7 @@ fn main() {
         std::fs::remove_dir_all(&desk.folder).is_ok()
     };
     assert!((0..50).any(is_gone), "{} stays", desk.folder.display());
-    println!("\ntest result: ok. {} passed; 0 failed; 0 ignored", TESTS.len());
+    println!("\ntest result: ok. {} passed; 0 failed; 0 ignored", tests.len());
     // pcsd exits with this process.
     std::process::exit(0);
 }
@@ -94,8 +98,12 @@ const TESTS: &[(&str, Test)] = &[
     ("changes_of_the_web_interface", changes_of_the_web_interface),
     ("permissions_apply_to_each_call", permissions_apply_to_each_call),
     ("passwords_are_not_on_command_lines", passwords_are_not_on_command_lines),
-    ("programs_of_this_host", programs_of_this_host),
     ("files_and_settings", files_and_settings),
+];
+
+/// The socket admits only the cluster's users, and for anyone but root, `pcs` hands these commands to the machine's own pcsd.
+const ROOT_TESTS: &[(&str, Test)] = &[
+    ("programs_of_this_host", programs_of_this_host),
     ("all_nodes_learn_the_tokens", all_nodes_learn_the_tokens),
     ("nodes_are_called_in_parallel", parallel::nodes_are_called_in_parallel),
     ("unusual_clusters_are_changed_safely", unusual_nodes::all),
@@ -452,9 +460,6 @@ fn programs_of_this_host(desk: &Desk) {
         stream.read_to_string(&mut text).unwrap();
         text
     };
-    if !rustix_is_root() {
-        return;
-    }
     let capabilities = ask("capabilities", "");
     assert!(
         capabilities.contains("pcsd_capabilities") && capabilities.contains("pcmk.resource.create"),
@@ -467,11 +472,6 @@ fn programs_of_this_host(desk: &Desk) {
     );
     let ran = ask("run_pcs", "command=%5B%22cluster%22%2C%22cib%22%5D");
     assert!(ran.contains("\"status\": \"bad_command\""), "{ran}");
-}
-
-fn rustix_is_root() -> bool {
-    sys::accounts::user_id("root")
-        == std::fs::metadata("/proc/self").ok().map(|own| std::os::unix::fs::MetadataExt::uid(&own))
 }
 
 fn files_and_settings(desk: &Desk) {

@@ -108,9 +108,6 @@ impl Hosts {
 }
 
 pub fn all(desk: &Desk) {
-    if !crate::rustix_is_root() {
-        return test_support::skip!("the commands of other users than root go to this host's own pcsd");
-    }
     a_new_node_brings_nothing_along(desk);
     no_node_is_passed_over_silently(desk);
     a_trial_file_changes_no_node(desk);
