@@ -48,20 +48,25 @@ fn main() -> ExitCode {
 }
 
 fn run_all() {
+    if !test_support::has_namespaces() {
+        return;
+    }
     let dir = std::env::temp_dir().join(format!("relevo-lab-test-{}", std::process::id()));
     std::fs::create_dir(&dir).unwrap();
     let outcome = std::panic::catch_unwind(|| both_users(&dir));
     let _ = std::fs::remove_dir_all(&dir);
-    if let Err(e) = outcome {
-        std::panic::resume_unwind(e);
+    match outcome {
+        Ok(passed) => println!("\ntest result: ok. {passed} passed; 0 failed; 0 ignored"),
+        Err(panic) => std::panic::resume_unwind(panic),
     }
 }
 
-fn both_users(dir: &Path) {
+/// Returns the number of tests that ran.
+fn both_users(dir: &Path) -> usize {
     if sys::namespace::effective_uid() != 0 {
         scenario(&dir.join("lab"));
         test_support::skip!("the lab as root (this is an ordinary user)");
-        return;
+        return 1;
     }
     scenario(&dir.join("root"));
     println!("test hosts ... ok");
@@ -79,6 +84,7 @@ fn both_users(dir: &Path) {
     let status = command.status().unwrap();
     assert!(status.success(), "as an ordinary user: {status}");
     println!("test ordinary_user ... ok");
+    3
 }
 
 /// If a lab was started in a chroot, a process that enters one of its hosts must be in that chroot too. Otherwise commands
