@@ -109,6 +109,11 @@ pub fn warning_attribute(check: &str) -> String {
     format!("{check}-warning")
 }
 
+/// The node attribute that is set while another host answers for an address that the node holds.
+pub fn conflict_attribute(check: &str) -> String {
+    format!("{check}-conflict")
+}
+
 /// What a check has published on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CheckResult<'a> {
@@ -118,6 +123,7 @@ pub struct CheckResult<'a> {
     pub reason: Option<&'a str>,
     pub failing_since_ms: Option<u64>,
     pub warning: Option<&'a str>,
+    pub has_conflict: bool,
 }
 
 impl<'a> CheckResult<'a> {
@@ -129,6 +135,7 @@ impl<'a> CheckResult<'a> {
             level: attribute(check).and_then(Level::of_attribute),
             reason: attribute(&reason_attribute(check)),
             warning: attribute(&warning_attribute(check)),
+            has_conflict: attribute(&conflict_attribute(check)).is_some(),
             failing_since_ms: attribute(&since_attribute(check)).and_then(|text| text.parse().ok()),
         }
     }

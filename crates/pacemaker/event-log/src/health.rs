@@ -62,6 +62,8 @@ pub enum Reason {
     RunsTwice {
         nodes: Vec<String>,
     },
+    /// Another host answers for an address while a node is missing.
+    MayRunTwice,
     /// The cluster cannot tell whether it runs.
     Unconfirmed,
     /// Maintenance mode has suspended its monitors.
@@ -164,6 +166,7 @@ impl Problem {
             (Reason::CheckFailed { .. }, _) => {
                 format!("repair the service on {node}; relevo vip shows its checks")
             }
+            (Reason::MayRunTwice, _) => "repair the cluster network, or power off one of the nodes".into(),
             (Reason::NoFailover, _) => "relevo warnings".into(),
             (Reason::Flapping { .. }, Some(resource)) => format!("relevo events {resource}"),
             (_, Some(resource)) => format!("relevo why {resource}"),
@@ -195,6 +198,7 @@ impl fmt::Display for Problem {
             Reason::RunsTwice { nodes } => {
                 write!(f, "{id} was found active on {} at the same time", nodes.join(" and "))
             }
+            Reason::MayRunTwice => write!(f, "{id} may be running on both {node} and a node that is cut off"),
             Reason::Unconfirmed => write!(f, "the state of {id} is unknown"),
             Reason::Unmonitored => write!(f, "{id} is in maintenance and is not monitored"),
             Reason::FailureIgnored => write!(f, "{id} has a failure that is configured to be ignored"),

@@ -13,6 +13,8 @@ pub(crate) struct Checks {
     pub failed: Vec<Problem>,
     /// For each address whose holder lacks the result of a check.
     pub missing: BTreeMap<String, Problem>,
+    /// For each address that a missing node seems to hold too.
+    pub splits: BTreeMap<String, Problem>,
     /// The addresses that have checks.
     pub checked: BTreeSet<String>,
     /// For each address, a usable node that passes all checks.
@@ -26,6 +28,7 @@ pub(crate) struct Checks {
 impl Checks {
     pub fn of(state: &ClusterState) -> Checks {
         let mut checks = Checks::default();
+        let lacks_node = state.nodes().any(|(node, own)| node.is_cluster_node() && !own.online);
         for vip in vip::all(&state.config.cib) {
             let others =
                 vip.members.iter().filter(|(part, _)| *part != Part::Address).map(|(_, member)| *member);
@@ -57,6 +60,17 @@ impl Checks {
                     }
                 }
 
+                let conflict =
+                    results.iter().find(|it| it.has_conflict && lacks_node && holds(vip.leader.id()));
+                if let Some(result) = conflict {
+                    let problem = Problem {
+                        resource: Some(vip.leader.id().into()),
+                        detail: result.warning.map(str::to_string),
+                        ..Problem::new(Level::Down, Reason::MayRunTwice).on(&node.name)
+                    };
+                    checks.splits.insert(vip.leader.id().into(), problem);
+                }
+
                 let is_normal = |id: &str| {
                     !holds(vip.leader.id())
                         && vip.checks.iter().any(|check| check.resource.id() == id && check.tests_role())
@@ -64,7 +78,9 @@ impl Checks {
                 let failed =
                     results.iter().filter(|it| it.level == Some(vip::Level::Failed) && !is_normal(it.check));
                 let Some(first) = failed.min_by_key(|it| it.failing_since_ms.unwrap_or(u64::MAX)) else {
-                    if let Some(warning) = results.iter().find_map(|it| it.warning) {
+                    if let Some(warning) =
+                        results.iter().find_map(|it| it.warning).filter(|_| conflict.is_none())
+                    {
                         checks.failed.push(Problem {
                             resource: Some(vip.leader.id().into()),
                             detail: Some(warning.into()),

@@ -253,6 +253,7 @@ impl<'a, 't> Assessment<'a, 't> {
             return found;
         }
 
+        found.extend(self.checks.splits.get(service.id).cloned());
         if found.is_empty() {
             found.extend(self.checks.missing.get(service.id).cloned());
         }

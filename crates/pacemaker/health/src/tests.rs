@@ -156,6 +156,11 @@ fn an_address_needs_a_result_and_a_second_node() {
     let warned = health(&checked.replace("<nvpair id='v'", &warning), &[]);
     assert!(warned.failed_check("a", "n1").is_some());
     assert_eq!(warned.primitives["a"].place.nodes, ["n1"], "a warning is no outage");
+
+    let split = checked
+        .replace("<nvpair id='v'", &format!("<nvpair id='c' name='a-link-conflict' value='1'/>{warning}"));
+    assert_eq!(of_service(&split), (Level::Down, Some((Reason::MayRunTwice, Origin::Fault))));
+    assert_eq!(of_service(&split.replace(OFFLINE, ONLINE)).0, Level::Degraded);
 }
 
 #[test]

@@ -2,11 +2,11 @@
 
 use std::time::SystemTime;
 
-use cib_model::vip::{Level, reason_attribute, since_attribute, warning_attribute};
+use cib_model::vip::{Level, conflict_attribute, reason_attribute, since_attribute, warning_attribute};
 use pacemaker_client::{Attributes, Error, Place, Update};
 
 /// The attributes of one check.
-const ATTRIBUTE_COUNT: usize = 6;
+const ATTRIBUTE_COUNT: usize = 7;
 /// So many fit into one message.
 const MAX_BATCH: usize = 200;
 
@@ -59,6 +59,7 @@ pub(crate) struct Verdict {
     pub level: Option<Level>,
     pub is_stable: bool,
     pub warning: Option<String>,
+    pub has_conflict: bool,
     pub impairment: Option<u8>,
     reason: Option<String>,
     since_ms: Option<u128>,
@@ -76,6 +77,7 @@ impl Verdict {
     fn attributes(&self, check: &str) -> [(String, Option<String>); ATTRIBUTE_COUNT] {
         [
             (warning_attribute(check), self.warning.clone()),
+            (conflict_attribute(check), self.has_conflict.then(|| "1".into())),
             (impairment_attribute(check), self.impairment.map(|rank| rank.to_string())),
             (stable_attribute(check), self.is_stable.then(|| "1".into())),
             (since_attribute(check), self.since_ms.map(|ms| ms.to_string())),

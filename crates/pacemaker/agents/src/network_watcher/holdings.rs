@@ -115,6 +115,10 @@ impl Holdings {
         self.held.get(&ip) == Some(&Holding::Confirmed)
     }
 
+    pub fn has_rival(&self, ip: IpAddr) -> bool {
+        self.rivals.contains_key(&ip)
+    }
+
     pub fn warning(&self, ip: IpAddr) -> Option<String> {
         if self.held.get(&ip) == Some(&Holding::Stray) {
             return Some(format!(

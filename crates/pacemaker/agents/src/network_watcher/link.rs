@@ -97,6 +97,8 @@ impl LinkCheck {
             log::warning(&self.tracker.config.id, text);
         }
         self.tracker.verdict.warning = warning;
+        self.tracker.verdict.has_conflict =
+            self.tracker.config.announced().iter().any(|ip| holdings.has_rival(*ip));
         self.tracker.verdict.impairment = impairment.map(|kind| kind as u8);
         self.tracker.count(failure, now);
         (self.tracker.verdict.level == Some(Level::Uncertain)).then_some(self.tracker.due)
