@@ -8,7 +8,7 @@ use event_log::history::primitive_id;
 use event_log::{Entry, Event};
 use serde::{Deserialize, Serialize};
 
-use crate::{Health, Level, Problem};
+use crate::{Health, Level, Problem, Reason};
 
 /// A resource is flapping after this many failures, until it has had none for [`STABLE_MS`].
 const FLAPPING_FAILURES: usize = 3;
@@ -117,6 +117,15 @@ impl Facts {
     pub(crate) fn forget_recovered(&mut self, health: &Health) {
         self.stranded.retain(|id, _| {
             health.is_unsettled(id) && health.primitives.get(id).is_some_and(|it| it.place.nodes.is_empty())
+        });
+
+        // After a cleanup has ended the flapping, the count starts anew.
+        self.failures.retain(|id, series| {
+            let mut problems = health.problems.iter().chain(&health.accepted);
+            series.count < FLAPPING_FAILURES
+                || problems.any(|it| {
+                    matches!(it.reason, Reason::Flapping { .. }) && it.resource.as_ref() == Some(id)
+                })
         });
     }
 

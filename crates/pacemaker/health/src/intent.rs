@@ -11,10 +11,13 @@ type Goal = (ResourceIdx, Role);
 /// The goals that the administrator has ruled out.
 pub(crate) struct Intent(BTreeSet<Goal>);
 
-/// Whether the whole cluster is about to stop. A member that must be fenced first can prevent that for any length of time.
+/// Whether the whole cluster is about to stop. A member that must be fenced first, or a resource that cannot be stopped, can
+/// prevent that for any length of time.
 pub(crate) fn is_shutting_down(state: &ClusterState) -> bool {
     let mut online = state.nodes().filter(|(node, own)| node.is_cluster_node() && own.online).peekable();
-    online.peek().is_some() && online.all(|(_, own)| own.shutting_down && !own.unclean)
+    online.peek().is_some()
+        && online.all(|(_, own)| own.shutting_down && !own.unclean)
+        && !state.resources().any(|(_, own)| own.failed && own.blocked.is_some())
 }
 
 fn goal(resource: ResourceIdx, is_promoted: bool) -> Goal {

@@ -359,7 +359,11 @@ impl<'a, 't> Assessment<'a, 't> {
 
         // An agent sets its promotion score only once it has started.
         let is_under_way = self.is_planned(service, role) || self.is_planned(service, Role::Started);
-        Some(if is_under_way && !service.has_failed() {
+        let is_held_up = self
+            .state
+            .nodes()
+            .any(|(node, own)| own.unclean && self.facts.failed_fencing(&node.name).is_some());
+        Some(if is_under_way && !is_held_up && !service.has_failed() {
             service.problem(Level::Down, Origin::Transition, reason)
         } else {
             self.fault(service, Level::Down, reason)
@@ -413,10 +417,10 @@ impl<'a, 't> Assessment<'a, 't> {
 
     fn missing_instances(&self, service: &Service<'_>) -> Option<Problem> {
         let active = service.working().len();
-        service.instances_max().filter(|max| active < *max)?;
+        let max = service.instances_max().filter(|max| active < *max)?;
         let possible =
             |repair| self.count(service, None, repair, Role::Started).filter(|count| *count > active);
-        let reason = Reason::MissingInstances { active, wanted: possible(Repair::Absences)? };
+        let reason = Reason::MissingInstances { active, wanted: possible(Repair::Absences)?.min(max) };
 
         Some(if !service.has_failed() && self.is_planned(service, Role::Started) {
             service.problem(Level::Degraded, Origin::Transition, reason)

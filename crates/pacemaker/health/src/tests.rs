@@ -172,6 +172,9 @@ fn nothing_is_reported_while_the_whole_cluster_shuts_down() {
     let failed = cib(&primitive("a", ""), "", ["a:start:1", "offline"]);
     assert!(may_report(&failed));
     assert!(!may_report(&with_attribute(&failed, "shutdown", "1")));
+
+    let blocked = cib(&primitive("a", ""), "", ["a:stop:1", "offline"]);
+    assert!(may_report(&with_attribute(&blocked, "shutdown", "1")), "this shutdown does not end");
 }
 
 #[test]
