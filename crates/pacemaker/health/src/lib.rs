@@ -9,6 +9,7 @@ mod facts;
 pub mod incidents;
 mod intent;
 mod nodes;
+mod relations;
 mod services;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
 pub use facts::{Facts, Votes};
+pub use relations::Relations;
 use scheduler::config::QuorumPolicy;
 use scheduler::{ClusterState, Schedule};
 use serde::Serialize;
@@ -48,6 +50,8 @@ pub struct Health {
     /// The nodes that an administrator has put in standby or maintenance.
     #[serde(skip)]
     pub withdrawn_nodes: BTreeSet<String>,
+    #[serde(skip)]
+    pub relations: Relations,
 }
 
 /// What incidents need to know of a primitive.
@@ -78,6 +82,7 @@ impl Health {
         let mut health = Health { is_failover_checked: trials.is_small(), ..Health::default() };
         services::assess(schedule, facts, trials, &mut health);
         nodes::assess(&schedule.state, facts, &mut health);
+        health.relations = Relations::of(schedule, &health.primitives);
 
         health.problems.sort_by_key(|it| {
             let blocks_recovery = matches!(it.reason, Reason::NoQuorum | Reason::NodeUnclean);

@@ -168,15 +168,20 @@ impl OnCall {
         self.until_says(node, &format!("relevo incidents {id}"), &[&["(resolved)"], details].concat());
     }
 
-    /// Checks that there were no other incidents, and that each was sent at most once with each severity.
+    /// Checks that there were no other incidents, and that each was sent again only with a lower severity or with news.
     pub fn assert_each_was_sent_once(&self, node: &str) {
         assert_eq!(self.ids(node), *self.seen.borrow(), "{}", self.c.ok(node, "relevo incidents"));
         for id in self.seen.borrow().iter() {
             self.until_notified(node, id, "resolved");
-            let states: Vec<Value> =
-                self.messages(id).iter().map(|message| message["severity"].clone()).collect();
+            let mut messages = self.messages(id);
+            messages.dedup_by(|next, first| {
+                next["status"] == "open"
+                    && next["severity"] == first["severity"]
+                    && next["text"] != first["text"]
+            });
+            let states: Vec<&Value> = messages.iter().map(|message| &message["severity"]).collect();
             let mut order = ["critical", "warning", "info"].into_iter();
-            assert!(states.iter().all(|state| order.any(|next| state == next)), "{id}: {states:?}");
+            assert!(states.iter().all(|state| order.any(|next| *state == next)), "{id}: {states:?}");
         }
         for message in self.inbox("hook") {
             let is_known = self.seen.borrow().iter().any(|id| message["incident"]["id"] == **id);

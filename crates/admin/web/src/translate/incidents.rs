@@ -126,7 +126,7 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
     if language == Language::English {
         return incident.outcome(now_ms);
     }
-    let named = |title: &str, select: fn(&Outage) -> bool| {
+    let named = |title: &str, select: &dyn Fn(&Outage) -> bool| {
         let all: BTreeSet<&str> =
             incident.outages.iter().filter(|one| select(one)).map(|one| &*one.resource).collect();
         let names = all.iter().copied().take(NAMED_MAX).collect::<Vec<_>>().join(", ");
@@ -148,24 +148,33 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
     parts.extend(incident.further_problems().take(NAMED_MAX).map(Translate::spanish));
     let had_no_quorum =
         matches!(incident.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. });
+    if incident.state == State::Resolved && had_no_quorum {
+        parts.push("ha vuelto el quórum".into());
+    }
     match incident.state {
         State::Open => {
-            parts.extend(named("sin servicio", |one| one.is_ongoing() && !one.is_promotion));
-            parts.extend(named("sin instancia promovida", |one| one.is_ongoing() && one.is_promotion));
+            parts.extend(named("sin servicio", &|one| one.is_ongoing() && !one.is_promotion));
+            parts.extend(named("sin instancia promovida", &|one| one.is_ongoing() && one.is_promotion));
+            if !incident.withdrawn_nodes.is_empty() {
+                parts.push(format!("en standby o mantenimiento: {}", incident.withdrawn_nodes.join(", ")));
+            }
+            for node in incident.unfenced_nodes() {
+                parts.push(format!("no se hizo fencing de {node}, que aún puede ejecutar servicios"));
+            }
         }
         State::Unobserved => {
             let observer = incident.observer.as_deref().unwrap_or("este nodo");
             parts.push(format!("{observer} estaba caído o aislado y no observó el resultado"));
         }
-        State::Resolved if had_no_quorum => parts.push("ha vuelto el quórum".into()),
-        State::Resolved if incident.outages.is_empty() && !incident.unobserved.is_empty() => {}
+        State::Resolved
+            if incident.outages.is_empty() && (had_no_quorum || !incident.unobserved.is_empty()) => {}
         State::Resolved if incident.outages.is_empty() => parts.push("no se observó inactividad".into()),
         State::Resolved => {
             let title = format!("recuperación en {} como máximo", duration(incident.downtime_ms(now_ms)));
-            parts.extend(named(&title, |one| one.to_node.is_some() && !one.is_unobserved));
-            parts.extend(named("aún en ejecución", |one| one.is_unobserved && one.to_node.is_some()));
-            parts.extend(named("inactividad desconocida", |one| one.is_unobserved && one.to_node.is_none()));
-            parts.extend(named("deshabilitados o eliminados", |one| {
+            parts.extend(named(&title, &|one| incident.is_timed_recovery(one)));
+            parts.extend(named("aún en ejecución", &|one| one.is_unobserved && one.to_node.is_some()));
+            parts.extend(named("inactividad desconocida", &|one| one.is_unobserved && one.to_node.is_none()));
+            parts.extend(named("deshabilitados o eliminados", &|one| {
                 one.to_node.is_none() && !one.is_unobserved
             }));
         }

@@ -1,7 +1,7 @@
 //! Incidents: on the overview, as a list, and as a report.
 
 use event_log::history::{Outage, duration};
-use event_log::incident::{Incident, Severity, State, Trigger, Wait};
+use event_log::incident::{Bound, Incident, Severity, State, Trigger, Wait};
 use maud::{Markup, html};
 use status::Remedy;
 
@@ -133,7 +133,8 @@ pub(super) fn one(id: &str, view: &View, viewer: &Viewer) -> Markup {
     let failures = incident.failures.iter().map(|failure| html! {
         div.whole { p { (failure.text(l)) } (agent_errors(viewer, &failure.resource, &failure.node, &failure.stderr)) }
     });
-    let outages = incident.outages.iter().map(|outage| impact(l, outage, now_ms));
+    let outages =
+        incident.outages.iter().map(|outage| impact(l, outage, incident.bound(&outage.resource), now_ms));
     let decisions = incident.decisions.iter().map(|action| html! { span { (capitalized(&action.text(l))) } });
     let events: Vec<_> =
         incident.entries.iter().filter_map(|index| log.events.get(*index)?.as_ref()).collect();
@@ -191,8 +192,13 @@ fn next_step(incident: &Incident) -> Option<Remedy> {
     }
 }
 
-fn impact(l: Language, outage: &Outage, now_ms: i64) -> Markup {
+fn impact(l: Language, outage: &Outage, bound: Bound, now_ms: i64) -> Markup {
     let time = duration(outage.downtime_ms(now_ms));
+    let time = match bound {
+        Bound::Exact => time,
+        Bound::AtMost => say!(l, "up to {time}", "{time} como máximo"),
+        Bound::AtLeast => say!(l, "at least {time}", "al menos {time}"),
+    };
     let loss = if outage.is_promotion {
         say!(l, "Not promoted for {time}", "Sin promover durante {time}")
     } else {

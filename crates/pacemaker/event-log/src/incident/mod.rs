@@ -59,6 +59,9 @@ pub struct Incident {
     pub waits: Vec<Wait>,
     /// The nodes that it has cost the cluster and that have not rejoined.
     pub absent_nodes: Vec<String>,
+    /// The nodes in standby or maintenance, while one of its services has no node to run on.
+    #[serde(default)]
+    pub withdrawn_nodes: Vec<String>,
     /// The indexes of its entries in the list given to [`locate`], in ascending order.
     #[serde(skip)]
     pub entries: Vec<usize>,
@@ -195,6 +198,16 @@ pub struct Failure {
     pub stderr: Vec<String>,
 }
 
+/// How a measured downtime relates to the true one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Bound {
+    Exact,
+    /// It includes the periods that were not observed.
+    AtMost,
+    /// It omits such a period.
+    AtLeast,
+}
+
 /// What an open incident waits for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
@@ -236,6 +249,7 @@ impl Incident {
             outages: Vec::new(),
             waits: Vec::new(),
             absent_nodes: Vec::new(),
+            withdrawn_nodes: Vec::new(),
             entries: Vec::new(),
         }
     }
@@ -246,6 +260,7 @@ impl Incident {
         self.problems.clear();
         self.waits.clear();
         self.absent_nodes.clear();
+        self.withdrawn_nodes.clear();
         for period in self.unobserved.iter_mut().filter(|it| it.to_ms == OPEN) {
             period.to_ms = at_ms;
         }
@@ -329,12 +344,49 @@ impl Incident {
     /// The observed downtime of the resource that had the most, up to `now_ms`.
     #[must_use]
     pub fn downtime_ms(&self, now_ms: i64) -> u64 {
+        self.downtimes_ms(now_ms).into_values().max().unwrap_or(0)
+    }
+
+    fn downtimes_ms(&self, now_ms: i64) -> BTreeMap<&str, u64> {
         let mut totals_ms: BTreeMap<&str, u64> = BTreeMap::new();
         for outage in &self.outages {
             let total_ms = totals_ms.entry(&outage.resource).or_default();
             *total_ms = total_ms.saturating_add(outage.downtime_ms(now_ms));
         }
-        totals_ms.into_values().max().unwrap_or(0)
+        totals_ms
+    }
+
+    #[must_use]
+    pub fn bound(&self, resource: &str) -> Bound {
+        let is_included = |period: &Interval| {
+            let mut own = self.outages.iter().filter(|it| it.resource == resource);
+            own.any(|it| (it.time.from_ms..it.time.to_ms).contains(&period.from_ms))
+        };
+        if self.unobserved.is_empty() {
+            Bound::Exact
+        } else if self.unobserved.iter().all(is_included) {
+            Bound::AtMost
+        } else {
+            Bound::AtLeast
+        }
+    }
+
+    /// Whether an outage has ended in a recovery, and [`Incident::downtime_ms`] is an upper limit for it.
+    #[must_use]
+    pub fn is_timed_recovery(&self, outage: &Outage) -> bool {
+        outage.to_node.is_some() && !outage.is_unobserved && self.bound(&outage.resource) != Bound::AtLeast
+    }
+
+    /// The lost nodes whose services were taken over without fencing.
+    #[must_use]
+    pub fn unfenced_nodes(&self) -> Vec<&str> {
+        if !self.is_open() || !self.fencing.is_empty() || !matches!(self.trigger, Trigger::NodeLost { .. }) {
+            return Vec::new();
+        }
+
+        let is_replaced =
+            |node: &&str| self.outages.iter().any(|it| it.from_node == *node && it.to_node.is_some());
+        self.absent_nodes.iter().map(String::as_str).filter(is_replaced).collect()
     }
 
     /// The resources that are still unavailable.

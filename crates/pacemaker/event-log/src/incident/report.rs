@@ -6,7 +6,7 @@ use std::fmt;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-use super::{Failure, FenceCause, Fencing, Incident, Severity, State, Trigger, Wait};
+use super::{Bound, Failure, FenceCause, Fencing, Incident, Severity, State, Trigger, Wait};
 use crate::format::{attribute_change, one_line};
 use crate::health::{Problem, Reason};
 use crate::history::{Interval, OPEN, Outage, duration};
@@ -16,6 +16,8 @@ use crate::{Change, Entry, Formatter};
 const NAMED_MAX: usize = 5;
 /// The most lines in a section of a report.
 const LINES_MAX: usize = 100;
+/// Services whose downtimes differ by less than this share a sentence, which has the longer time.
+const ALIKE_MS: u64 = 500;
 
 /// The names with the verb that agrees with them.
 fn subject(names: &[&str], singular: &str, plural: &str) -> String {
@@ -152,14 +154,51 @@ impl Incident {
             parts.push(format!("no longer missing: {}", nodes.join(", ")));
         }
         let further = self.further_problems().filter(|it| !it.is_missing_node());
-        parts.extend(further.take(NAMED_MAX).map(ToString::to_string));
+        parts.extend(further.take(NAMED_MAX).map(|it| match (&it.reason, &it.detail) {
+            // The first sentence has said that the service is down.
+            (Reason::NotRunning | Reason::NoPrimary, Some(detail)) if self.places.len() == 1 => {
+                detail.clone()
+            }
+            _ => it.to_string(),
+        }));
+        parts.extend(self.remarks_on_nodes());
+        if self.outages.is_empty() {
+            parts.extend(self.unknown_time(now_ms));
+        }
         parts.dedup();
         one_line(&parts.join("; "))
     }
 
+    fn remarks_on_nodes(&self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        let withdrawn: Vec<&str> = self.withdrawn_nodes.iter().map(String::as_str).collect();
+        if !withdrawn.is_empty() {
+            remarks.push(subject(&withdrawn, "is", "are") + " in standby or maintenance");
+        }
+
+        let unfenced = self.unfenced_nodes();
+        if !unfenced.is_empty() {
+            remarks.push(subject(&unfenced, "was", "were") + " not fenced and may still run services");
+        }
+        remarks
+    }
+
+    fn unknown_time(&self, now_ms: i64) -> Option<String> {
+        let time = duration(self.unobserved_ms(now_ms));
+        (!self.unobserved.is_empty()).then(|| format!("the state of the services is unknown for {time}"))
+    }
+
     /// One sentence for each set of services that have fared alike, the worst first.
     fn services_now(&self, now_ms: i64) -> Vec<String> {
-        let downtime = duration(self.downtime_ms(now_ms));
+        let totals_ms = self.downtimes_ms(now_ms);
+        let downtime = |id: &str| {
+            let limit_ms = totals_ms.get(id).unwrap_or(&0).saturating_add(ALIKE_MS);
+            bounded(
+                totals_ms.values().copied().filter(|ms| *ms < limit_ms).max().unwrap_or(0),
+                self.bound(id),
+            )
+        };
+
         let mut sets: BTreeMap<_, Vec<String>> = BTreeMap::new();
         for (id, place) in &self.places {
             let nodes = place.nodes.join(", ");
@@ -169,12 +208,11 @@ impl Incident {
                 }
                 Some(it) if it.is_ongoing() => (0, "is", "are", "unavailable".into()),
                 _ if nodes.is_empty() => (1, "is", "are", "not in service".into()),
-                // What was measured may be only the end of the outage.
-                Some(it) if !it.is_unobserved && !self.unobserved.is_empty() => {
+                Some(it) if it.is_unobserved && it.to_node.is_none() => {
                     (2, "runs", "run", format!("on {nodes} after an unknown downtime"))
                 }
                 Some(it) if !it.is_unobserved => {
-                    (2, "runs", "run", format!("on {nodes} after {downtime} of downtime"))
+                    (2, "runs", "run", format!("on {nodes} after {} of downtime", downtime(id)))
                 }
                 _ => (3, "runs", "run", format!("on {nodes}")),
             };
@@ -212,6 +250,9 @@ impl Incident {
             };
             outage.is_ongoing() && !problems.iter().copied().chain(&self.cause).any(names)
         };
+        if self.state == State::Resolved && self.had_no_quorum() {
+            parts.push("quorum has returned".into());
+        }
         match self.state {
             State::Open => {
                 parts.extend(self.sentence(
@@ -229,22 +270,18 @@ impl Incident {
                 if self.severity() == Severity::Warning {
                     parts.extend(self.services_now(now_ms));
                 }
+                parts.extend(self.remarks_on_nodes());
             }
             State::Unobserved => {
                 let observer = self.observer.as_deref().unwrap_or("this node");
                 parts.push(format!("{observer} was down or cut off, and did not observe the outcome"));
             }
-            State::Resolved if self.had_no_quorum() => parts.push("quorum has returned".into()),
-            State::Resolved if self.outages.is_empty() && !self.unobserved.is_empty() => {}
+            State::Resolved
+                if self.outages.is_empty() && (self.had_no_quorum() || !self.unobserved.is_empty()) => {}
             State::Resolved if self.outages.is_empty() => parts.push("no downtime was observed".into()),
             State::Resolved => {
                 let within = format!("recovered within {}", duration(self.downtime_ms(now_ms)));
-                parts.extend(self.sentence(
-                    |it| it.to_node.is_some() && !it.is_unobserved,
-                    "was",
-                    "were",
-                    &within,
-                ));
+                parts.extend(self.sentence(|it| self.is_timed_recovery(it), "was", "were", &within));
                 parts.extend(self.sentence(
                     |it| it.is_unobserved && it.to_node.is_some(),
                     "was",
@@ -269,11 +306,8 @@ impl Incident {
             let nodes: Vec<&str> = self.absent_nodes.iter().map(String::as_str).collect();
             parts.push(subject(&nodes, "has", "have") + " not rejoined");
         }
-        if self.state == State::Resolved && !self.unobserved.is_empty() {
-            parts.push(format!(
-                "the state of the services is unknown for {}",
-                duration(self.unobserved_ms(now_ms))
-            ));
+        if self.state == State::Resolved {
+            parts.extend(self.unknown_time(now_ms));
         }
         if parts.is_empty() {
             parts.push("not yet healthy again".into());
@@ -367,8 +401,10 @@ impl Incident {
         facts.push(format!("Outcome: {}", self.outcome(now_ms)));
         let mut text = section(&format!("Incident {} ({})", self.id, self.state), facts);
         text += &section("Next steps", self.next_steps());
-        let is_partial = self.had_no_quorum() && !self.unobserved.is_empty();
-        text += &section("Affected resources", self.outages.iter().map(|it| impact(it, is_partial, now_ms)));
+        text += &section(
+            "Affected resources",
+            self.outages.iter().map(|it| impact(it, self.bound(&it.resource), now_ms)),
+        );
         if !self.failures.is_empty() {
             text += "Failed operations\n";
             for failure in &self.failures {
@@ -413,11 +449,18 @@ fn section(title: &str, lines: impl IntoIterator<Item = String>) -> String {
     }
 }
 
-/// With `is_partial`, the outage may have begun before it could be measured.
-fn impact(outage: &Outage, is_partial: bool, now_ms: i64) -> String {
+fn bounded(time_ms: u64, bound: Bound) -> String {
+    let time = duration(time_ms);
+    match bound {
+        Bound::Exact => time,
+        Bound::AtMost => format!("up to {time}"),
+        Bound::AtLeast => format!("at least {time}"),
+    }
+}
+
+fn impact(outage: &Outage, bound: Bound, now_ms: i64) -> String {
     let Outage { resource, from_node, .. } = outage;
-    let measured = duration(outage.downtime_ms(now_ms));
-    let time = if is_partial { format!("at least {measured}") } else { measured };
+    let time = bounded(outage.downtime_ms(now_ms), bound);
     let (missing, back) =
         if outage.is_promotion { ("no promoted instance", "promoted") } else { ("unavailable", "running") };
     let course = match &outage.to_node {

@@ -7,12 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{Incident, Severity};
-use crate::health::{Level, Problem, Reason};
+use crate::health::{Level, Origin, Problem, Reason};
 use crate::history::OPEN;
 use crate::notification::Attempt;
 
 /// The most incidents that are kept. Open ones are never dropped.
 pub const ROWS_MAX: usize = 1_000;
+/// After this many faults of one incident, further ones cause no message.
+const TOLD_MAX: usize = 100;
 
 /// What a problem is about.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -68,6 +70,9 @@ pub struct Delivery {
     pub failures: u32,
     /// The severity of the last message that arrived.
     pub sent: Option<Severity>,
+    /// The [faults](Row::faults) in the messages so far; `None` if an earlier release has sent them, or if the alert has ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub told: Option<BTreeSet<String>>,
 }
 
 impl Delivery {
@@ -82,6 +87,21 @@ impl Delivery {
         self.sent = Some(attempt.severity.unwrap_or(implied));
         self.successes = self.successes.saturating_add(1);
         self.failures = 0;
+    }
+
+    /// Notes the faults of a message that has arrived.
+    pub fn record_faults(&mut self, faults: &BTreeSet<String>) {
+        if self.sent == Some(Severity::Info) {
+            self.told = None;
+        } else {
+            self.told.get_or_insert_default().extend(faults.iter().cloned());
+        }
+    }
+
+    /// Whether the row has a fault that no message has mentioned.
+    #[must_use]
+    pub fn is_outdated(&self, row: &Row) -> bool {
+        self.told.as_ref().is_some_and(|told| told.len() < TOLD_MAX && !row.faults().is_subset(told))
     }
 }
 
@@ -126,6 +146,22 @@ impl Row {
         self.deliveries.values().any(|delivery| delivery.sent.is_some())
     }
 
+    /// Keys for the faults that need a repair of their own, and so deserve a message even if the severity stays the same.
+    #[must_use]
+    pub fn faults(&self) -> BTreeSet<String> {
+        let incident = &self.incident;
+        let failed = incident.fencing.iter().filter(|it| it.fenced_by.is_none() && it.failed_attempts > 0);
+        let mut keys: BTreeSet<String> = failed.map(|it| format!("fencing {}", it.node)).collect();
+
+        // During an outage, lesser faults wait for the message that the services work again.
+        if incident.severity() == Severity::Warning {
+            keys.extend(
+                incident.problems.iter().filter(|it| it.origin == Origin::Fault).filter_map(fault_key),
+            );
+        }
+        keys
+    }
+
     /// Equal for two copies that need no merging.
     #[must_use]
     pub fn digest(&self) -> String {
@@ -153,6 +189,25 @@ impl Row {
             *time = time.saturating_add(by_ms);
         }
     }
+}
+
+/// It omits figures and texts, which change while a fault lasts. `None` for a problem that usually follows from another.
+fn fault_key(problem: &Problem) -> Option<String> {
+    let resource = problem.resource.as_deref().unwrap_or_default();
+    let node = problem.node.as_deref().unwrap_or_default();
+    Some(match &problem.reason {
+        Reason::CheckFailed { since_ms: Some(_) } => format!("check {resource} {node}"),
+        Reason::CheckFailed { since_ms: None } => format!("network {resource} {node}"),
+        Reason::MissingInstances { .. } | Reason::NoFailover | Reason::FailureIgnored if !node.is_empty() => {
+            format!("operation {resource} {node}")
+        }
+        Reason::Flapping { .. } => format!("flapping {resource}"),
+        Reason::FenceDeviceFailed => format!("device {resource}"),
+        Reason::NodeUnhealthy => format!("health {node}"),
+        Reason::DiskFull { path } => format!("disk {node} {path}"),
+        Reason::LinkDown { link, .. } => format!("link {link}"),
+        _ => return None,
+    })
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

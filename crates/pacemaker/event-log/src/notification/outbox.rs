@@ -13,8 +13,8 @@ use crate::incident::{Incident, Severity, State};
 
 /// How long an incident may develop before its first message.
 const DELAY_MS: u64 = 2_500;
-/// How long the services must have worked again before an open incident is sent as less severe.
-const RELIEF_MS: u64 = 5_000;
+/// How long a lower severity or a further fault must last before an open incident is sent again.
+const UPDATE_MS: u64 = 5_000;
 /// The pauses after all nodes have failed. The last one is repeated.
 const RETRY_MS: [u64; 4] = [5_000, 15_000, 30_000, 120_000];
 /// The end of an incident is given up after this many rounds, which take about a day.
@@ -80,7 +80,8 @@ fn messages_per_hour(target: &Target) -> u64 {
 }
 
 /// The severity of the message that the target lacks.
-fn outstanding(incident: &Incident, delivery: &Delivery, target: &Target) -> Option<Severity> {
+fn outstanding(row: &Row, delivery: &Delivery, target: &Target) -> Option<Severity> {
+    let incident = &row.incident;
     let severity = incident.severity();
     let is_unwanted = target.options.is_critical_only && severity < Severity::Critical;
     if is_unwanted || incident.state == State::Unobserved {
@@ -89,7 +90,7 @@ fn outstanding(incident: &Incident, delivery: &Delivery, target: &Target) -> Opt
 
     // Without a problem, it is about to end.
     let is_ending = severity == Severity::Warning && incident.problems.is_empty();
-    (!is_ending && delivery.sent != Some(severity)).then_some(severity)
+    (!is_ending && (delivery.sent != Some(severity) || delivery.is_outdated(row))).then_some(severity)
 }
 
 impl Outbox {
@@ -110,7 +111,7 @@ impl Outbox {
         for row in rows {
             let incident = &row.incident;
             let Some(delivery) = row.deliveries.get(&target.id) else { continue };
-            let Some(severity) = outstanding(incident, delivery, target) else { continue };
+            let Some(severity) = outstanding(row, delivery, target) else { continue };
             let known = before.remove(&incident.id).filter(|(old, _)| old == delivery);
             let since_ms = known.map_or(now_ms, |(_, since_ms)| since_ms);
             self.waiting.insert(incident.id.clone(), (delivery.clone(), since_ms));
@@ -149,7 +150,7 @@ fn pause_ms(incident: &Incident, delivery: &Delivery, turn: Turn) -> Option<u64>
         _ if turn.position > 0 => 0,
         0 if !incident.is_open() => 0,
         0 if delivery.sent.is_none() => DELAY_MS,
-        0 => RELIEF_MS,
+        0 => UPDATE_MS,
         _ => RETRY_MS[round.min(RETRY_MS.len()) - 1],
     })
 }

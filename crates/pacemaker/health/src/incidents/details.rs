@@ -9,7 +9,7 @@ use event_log::incident::table::{Row, Subject};
 use event_log::incident::{Failure, FenceCause, Fencing, Incident, Trigger, Wait};
 use event_log::{DC_CLIENT, Entry, Event};
 
-use crate::{Health, Level, Reason};
+use crate::{Health, Level, Origin, Problem, Reason};
 
 /// For how long an event may explain an incident that opens later, and the most that are kept for that.
 const AGE_MAX_MS: i64 = 15_000;
@@ -23,7 +23,7 @@ const BYSTANDERS_MAX: usize = 3;
 
 /// The subject under which the failures of a primitive count.
 pub(super) fn subject_of(health: &Health, resource: &str) -> Subject {
-    let id = primitive_id(resource);
+    let id = health.relations.service_of(resource);
     match health.primitives.get(id) {
         Some(primitive) if primitive.is_fence_device => Subject::Fencing,
         _ => Subject::Resource(id.into()),
@@ -93,7 +93,7 @@ impl Details {
         }
     }
 
-    fn trigger_of(&self, event: &Event) -> Option<Trigger> {
+    pub fn trigger_of(&self, event: &Event) -> Option<Trigger> {
         Some(match event.clone() {
             Event::Lost { node, .. } => Trigger::NodeLost { nodes: vec![node], quorum_lost: false },
             Event::Quorum { .. } => Trigger::QuorumLost,
@@ -302,6 +302,14 @@ pub(super) fn summarise(incident: &mut Incident, health: &Health) {
             }
             _ => {}
         }
+    }
+
+    incident.withdrawn_nodes.clear();
+    let lacks_node = |it: &Problem| {
+        matches!(it.reason, Reason::NotRunning | Reason::NoPrimary) && it.origin == Origin::Fault
+    };
+    if incident.problems.iter().any(lacks_node) {
+        incident.withdrawn_nodes.extend(health.withdrawn_nodes.iter().take(LISTED_MAX).cloned());
     }
 
     let own = incident.services();

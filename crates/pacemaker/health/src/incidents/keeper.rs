@@ -8,20 +8,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::FenceAction;
 use event_log::decision::{Decision, Occasion, Verb};
-use event_log::history::{Interval, OPEN, Outage};
+use event_log::history::{Interval, Outage};
 use event_log::incident::table::{Claim, Row, Subject};
 use event_log::incident::{Severity, State, Trigger};
 use event_log::{Entry, Event};
 
 use super::details::{self, Details};
 use super::grace::{self, Finding, Timer};
-use super::outages::Outages;
+use super::outages::{Checkpoint, Outages};
+use super::quorum;
 use crate::{Health, Level, Problem, Reason};
 
 /// Faults that appear within this time are one incident. It ends before the first message is due.
 const TOGETHER_MS: i64 = 1_500;
 /// For how long a claim outlasts its problem. A repeat within that time is the same incident.
 const QUIET_MS: i64 = 2_000;
+/// A recovery that has made no progress for this long causes no further outages outside its group.
+const STUCK_MS: i64 = 15_000;
 /// Beyond this many outages in a row, further ones are added to the last of their resource.
 const OUTAGES_MAX: usize = 200;
 
@@ -48,12 +51,28 @@ pub(super) struct Keeper {
     quiet_since_ms: BTreeMap<(String, Claim), i64>,
     /// The row that has just been opened, and when.
     newest: Option<(String, i64)>,
+    /// Since when this partition has had no quorum.
+    quorum_lost_ms: Option<i64>,
 }
 
 impl Keeper {
+    pub fn continuing(outages: Outages) -> Keeper {
+        Keeper { outages, ..Keeper::default() }
+    }
+
+    /// Forgets everything but the measurement, while another node keeps the table.
+    pub fn retire(&mut self) {
+        *self = Keeper::continuing(std::mem::take(&mut self.outages));
+    }
+
+    pub fn checkpoint(&self) -> Checkpoint {
+        self.outages.checkpoint()
+    }
+
     pub fn shift(&mut self, by_ms: i64) {
         self.outages.shift(by_ms);
         self.details.shift(by_ms);
+        self.quorum_lost_ms = self.quorum_lost_ms.map(|ms| ms.saturating_add(by_ms));
         for time in self.quiet_since_ms.values_mut().chain(self.newest.as_mut().map(|(_, at_ms)| at_ms)) {
             *time = time.saturating_add(by_ms);
         }
@@ -65,33 +84,43 @@ impl Keeper {
         self.newest.take_if(|(_, opened_ms)| now_ms.saturating_sub(*opened_ms) > TOGETHER_MS);
 
         // Without quorum, the services may be running in another partition.
-        let has_quorum = health.has_quorum();
-        if has_quorum {
+        if health.has_quorum() {
             for outage in rows.iter().flat_map(|row| &row.incident.outages).filter(|it| it.is_ongoing()) {
                 self.outages.resume(outage);
             }
+            quorum::presume_outages(rows, health, &mut self.outages);
             self.outages.update(health, &step.events, now_ms);
+            self.quorum_lost_ms = None;
         } else {
             self.outages = Outages::default();
+            self.quorum_lost_ms.get_or_insert_with(|| quorum::last_contact_ms(&step.events, now_ms));
         }
 
         let findings = grace::findings(health, &self.outages, step.timers, now_ms);
         let events = std::mem::take(&mut step.events);
         self.claim_interruption(rows, &mut step);
-        self.claim_failures(rows, &events, &mut step);
+        let mut opener = self.claim_failures(rows, &events, &mut step);
         self.claim_findings(rows, &findings, &mut step);
         for entry in &events {
             if let Event::Decided(decision) = &entry.event {
                 self.claim_recovery(rows, decision, &mut step);
             }
         }
-        self.claim_siblings(rows, health);
+        self.claim_side_effects(rows, health, now_ms);
 
         self.details.add(events, now_ms);
+        let claimed: BTreeSet<Claim> = rows.iter().flat_map(|row| row.claims.clone()).collect();
         for row in rows.iter_mut().rev() {
-            self.record_outages(row, has_quorum, now_ms);
+            quorum::record_period(row, self.quorum_lost_ms, now_ms);
+            self.record_outages(row, health, &claimed);
             let is_new = self.is_newest(row);
             self.details.explain(row, health, is_new);
+            // The failure itself may belong to an older warning.
+            if let Some(trigger) = opener.take()
+                && row.incident.trigger == Trigger::Unknown
+            {
+                row.incident.trigger = trigger;
+            }
             self.review(row, &findings, health, now_ms);
         }
         self.details.forget_completed(health);
@@ -135,7 +164,14 @@ impl Keeper {
         }
     }
 
-    fn claim_failures(&mut self, rows: &mut Vec<Row>, events: &[Entry], step: &mut Step<'_>) {
+    /// Returns the failure that has opened a row, if one has.
+    fn claim_failures(
+        &mut self,
+        rows: &mut Vec<Row>,
+        events: &[Entry],
+        step: &mut Step<'_>,
+    ) -> Option<Trigger> {
+        let mut opener = None;
         for entry in events {
             let mut claims = self.claims_of(&entry.event, step.health);
             let is_excused = |it: &Claim| grace::is_excused(step.health, &it.subject);
@@ -145,24 +181,38 @@ impl Keeper {
             // A node in standby or maintenance is still the cause if a service was lost with it.
             claims.retain(|it| matches!(it.subject, Subject::Node(_)) || !is_excused(it));
 
-            for mut claim in claims {
-                if rows.iter().any(|row| is_flapping(row, &claim.subject)) {
-                    claim.severity = Severity::Warning;
-                }
-                if !self.join(rows, &claim, step.health) {
+            // The short outages of a service that keeps failing are one incident. A long one becomes a finding.
+            let is_flapping = |it: &Claim| {
+                rows.iter().flat_map(flapping).any(|id| it.subject == Subject::Resource(id.into()))
+            };
+            let is_repeat = match entry.event {
+                Event::Decided(_) => claims.iter().any(is_flapping),
+                _ => claims.first().is_some_and(is_flapping),
+            };
+            if is_repeat {
+                continue;
+            }
+
+            for claim in claims {
+                if !self.join(rows, &claim, step.health) && step.new_row.is_some() {
                     self.open(rows, claim, None, entry.at_ms, step);
+                    opener = self.details.trigger_of(&entry.event);
                 }
             }
         }
+        opener
     }
 
-    /// The claims for a failure, which the health may no longer show.
+    /// The claims for a failure, which the health may no longer show. That of the failed node or resource is the first.
     fn claims_of(&self, event: &Event, health: &Health) -> Vec<Claim> {
         let of_node = |node: &String| Claim::new(Subject::Node(node.clone()), Severity::Warning);
         match event {
             Event::Fenced { action, .. } if FenceAction::parse(action) == Some(FenceAction::On) => Vec::new(),
             Event::Lost { node, .. } | Event::Fenced { node, failure: None, .. } => {
-                let hit = self.outages.all().filter(|it| it.from_node == *node);
+                let own = self.outages.all().filter(|it| it.from_node == *node);
+                // The loss of a node also holds up each move or restart that is under way.
+                let delayed = self.outages.interruptions().filter(|_| !health.withdrawn_nodes.contains(node));
+                let hit = own.chain(delayed);
                 std::iter::once(of_node(node)).chain(hit.map(|it| outage_claim(&it.resource))).collect()
             }
             Event::Crashed { node } | Event::Stalled { node } | Event::Fenced { node, .. } => {
@@ -170,15 +220,13 @@ impl Keeper {
             }
             // Probes routinely fail on nodes that are not meant to run the resource.
             Event::Operation { resource, operation, failure: Some(_), .. } if operation != "probe" => {
-                match details::subject_of(health, resource) {
-                    Subject::Resource(id)
-                        if self.outages.of(&id).next().is_some()
-                            || health.services.get(&id) > Some(&Level::Degraded) =>
-                    {
-                        vec![outage_claim(&id)]
-                    }
-                    subject => vec![Claim::new(subject, Severity::Warning)],
-                }
+                let subject = details::subject_of(health, resource);
+                let id = health.relations.service_of(resource);
+                let is_down =
+                    self.outages.of(id).next().is_some() || health.services.get(id) > Some(&Level::Degraded);
+                let own = Claim::new(subject, if is_down { Severity::Critical } else { Severity::Warning });
+                let hit = self.outages.interruptions().filter(|it| may_follow(it, id, health));
+                std::iter::once(own).chain(hit.map(|it| outage_claim(&it.resource))).collect()
             }
             Event::Decided(decision) if matches!(decision.occasion, Occasion::Attribute { .. }) => {
                 self.interrupted(decision, health)
@@ -243,22 +291,30 @@ impl Keeper {
         }
     }
 
-    /// Adds the outages of the other members of a failed group. If a move has already stopped them, no failure names them.
-    fn claim_siblings(&self, rows: &mut [Row], health: &Health) {
+    /// Adds the outages that follow from a recovery, in whichever transition they occur.
+    fn claim_side_effects(&self, rows: &mut [Row], health: &Health, now_ms: i64) {
         let owner = |id: &str| health.primitives.get(id).map(|it| &it.owner);
-        for outage in self.outages.all().filter(|it| it.is_ongoing() || it.to_node.is_some()) {
+        let is_progressing = |id: &str| {
+            health.primitives.get(id).is_some_and(|it| it.is_changing || !it.place.nodes.is_empty())
+        };
+
+        for outage in self.outages.interruptions() {
             let claim = outage_claim(&outage.resource);
             if grace::is_excused(health, &claim.subject) || rows.iter().any(|row| row.claims.contains(&claim))
             {
                 continue;
             }
 
-            let is_failed_sibling = |it: &Claim| {
-                it.severity == Severity::Critical
-                    && matches!(&it.subject, Subject::Resource(id) if owner(id) == owner(&outage.resource))
+            let is_cause = |row: &Row, it: &Claim| {
+                let Subject::Resource(id) = &it.subject else { return false };
+                let is_recent = now_ms.saturating_sub(row.incident.updated_ms) < STUCK_MS;
+                (it.severity == Severity::Critical || self.is_newest(row))
+                    && may_follow(outage, id, health)
+                    && (is_recent || is_progressing(id) || owner(id) == owner(&outage.resource))
             };
-            if let Some(row) =
-                rows.iter_mut().rfind(|row| self.may_worsen(row) && row.claims.iter().any(is_failed_sibling))
+            if let Some(row) = rows
+                .iter_mut()
+                .rfind(|row| self.may_worsen(row) && row.claims.iter().any(|it| is_cause(row, it)))
             {
                 row.claims.push(claim);
             }
@@ -326,20 +382,15 @@ impl Keeper {
         rows.push(row);
     }
 
-    fn record_outages(&self, row: &mut Row, has_quorum: bool, now_ms: i64) {
-        let unknown = row.incident.unobserved.last_mut().filter(|it| it.to_ms == OPEN);
-        match (unknown, has_quorum) {
-            (Some(period), true) => period.to_ms = now_ms,
-            (None, false) if row.claims.iter().any(|it| it.severity == Severity::Critical) => {
-                row.incident.unobserved.push(Interval { from_ms: now_ms, to_ms: OPEN });
-            }
-            _ => {}
-        }
-
+    /// `claimed` has the claims of all rows.
+    fn record_outages(&self, row: &mut Row, health: &Health, claimed: &BTreeSet<Claim>) {
         for outage in self.outages.all() {
             let claim = outage_claim(&outage.resource);
-            let is_own =
-                row.claims.contains(&claim) || (!outage.is_ongoing() && is_flapping(row, &claim.subject));
+            let is_repeat = outage.to_node.is_some()
+                && !outage.is_unobserved
+                && !claimed.contains(&claim)
+                && flapping(row).any(|id| may_follow(outage, id, health));
+            let is_own = row.claims.contains(&claim) || is_repeat;
             let all = &mut row.incident.outages;
             let is_full = all.len() >= OUTAGES_MAX;
             match all.iter_mut().rfind(|it| it.resource == outage.resource) {
@@ -359,7 +410,7 @@ impl Keeper {
         }
 
         // Another partition has recorded an outage that this one never had.
-        for outage in row.incident.outages.iter_mut().filter(|it| has_quorum && it.is_ongoing()) {
+        for outage in row.incident.outages.iter_mut().filter(|it| it.is_ongoing() && health.has_quorum()) {
             if self.outages.of(&outage.resource).next().is_none() {
                 outage.time.to_ms = outage.time.from_ms;
                 outage.is_unobserved = true;
@@ -418,8 +469,14 @@ fn outage_claim(resource: &str) -> Claim {
     Claim::new(Subject::Resource(resource.into()), Severity::Critical)
 }
 
-/// The short outages of a service that keeps failing are one incident.
-fn is_flapping(row: &Row, subject: &Subject) -> bool {
-    let mut flapping = row.incident.problems.iter().filter(|it| matches!(it.reason, Reason::Flapping { .. }));
-    flapping.any(|it| Claim::of(it).subject == *subject)
+/// Whether the recovery of a resource can cause this outage.
+fn may_follow(outage: &Outage, failed: &str, health: &Health) -> bool {
+    health.relations.connects(failed, &outage.resource)
+        || health.relations.guest_node_of(failed) == Some(&outage.from_node)
+}
+
+/// The services of a row that keep failing.
+fn flapping(row: &Row) -> impl Iterator<Item = &str> {
+    let problems = row.incident.problems.iter().filter(|it| matches!(it.reason, Reason::Flapping { .. }));
+    problems.filter_map(|it| it.resource.as_deref())
 }

@@ -9,6 +9,7 @@ mod details;
 mod grace;
 mod keeper;
 mod outages;
+mod quorum;
 #[cfg(test)]
 mod tests;
 
@@ -22,6 +23,7 @@ use event_log::notification::{Attempt, Due, Outbox, Target, Turn};
 use event_log::{Entry, Event};
 use grace::Timer;
 use keeper::{Keeper, Step};
+use outages::{Checkpoint, Outages};
 use serde::{Deserialize, Serialize};
 
 use crate::{Facts, Health, Origin};
@@ -88,6 +90,7 @@ pub struct Update {
     rows: Vec<Row>,
     /// Only from the keeper.
     shared: Option<(Facts, Vec<Timer>)>,
+    checkpoint: Option<Checkpoint>,
 }
 
 #[derive(Debug)]
@@ -130,7 +133,8 @@ impl Roles {
 struct Recipient {
     target: Target,
     outbox: Outbox,
-    is_busy: bool,
+    /// The faults in the message that this node is delivering.
+    sending: Option<BTreeSet<String>>,
 }
 
 #[derive(Debug)]
@@ -145,6 +149,7 @@ pub struct Incidents {
     timers: Vec<Timer>,
     /// What this node has last sent as the keeper.
     shared: Option<(Facts, Vec<Timer>)>,
+    checkpoint: Option<Checkpoint>,
     report: Option<Report>,
     keeper: Keeper,
     /// The last assessment, until an event outdates it.
@@ -173,6 +178,7 @@ impl Incidents {
             facts: Facts::default(),
             timers: stored.timers,
             shared: None,
+            checkpoint: None,
             report: None,
             keeper: Keeper::default(),
             health: None,
@@ -259,7 +265,7 @@ impl Incidents {
         for target in targets.into_iter().filter(|it| it.is_enabled) {
             self.recipients.push(match before.iter().position(|it| it.target.id == target.id) {
                 Some(index) => Recipient { target, ..before.swap_remove(index) },
-                None => Recipient { target, outbox: Outbox::default(), is_busy: false },
+                None => Recipient { target, outbox: Outbox::default(), sending: None },
             });
         }
         for removed in before {
@@ -285,6 +291,10 @@ impl Incidents {
             }
             event => {
                 if matches!(event, Event::Stalled { .. }) {
+                    // It has missed what has happened since the last checkpoint.
+                    if !self.is_keeper() {
+                        self.keeper = Keeper::default();
+                    }
                     self.roles.joined_ms = now.monotonic_ms;
                     self.compare();
                 }
@@ -337,12 +347,17 @@ impl Incidents {
             self.shift_shared(behind_ms.unwrap_or(0));
             self.gap = None;
         }
+        if let Some(checkpoint) = update.checkpoint.filter(|_| !self.is_keeper()) {
+            self.keeper =
+                Keeper::continuing(Outages::restore(checkpoint, behind_ms.unwrap_or(0), now.wall_ms));
+        }
 
         if let Some(digests) = update.digests.filter(|_| update.is_keeper || self.is_keeper()) {
             let rows: Vec<Row> =
                 self.table.rows.iter().filter(|row| !digests.contains(&row.digest())).cloned().collect();
             self.send_rows(&rows);
             self.shared = None;
+            self.checkpoint = None;
 
             // Nobody has answered this node's digests if they arrived during an election.
             let own: BTreeSet<String> = self.table.rows.iter().map(Row::digest).collect();
@@ -377,14 +392,17 @@ impl Incidents {
     /// Takes the result of an [`Output::Deliver`].
     pub fn handle_attempt(&mut self, now: Now, mut attempt: Attempt) {
         self.set_time(now);
-        for recipient in self.recipients.iter_mut().filter(|it| it.target.id == attempt.target) {
-            recipient.is_busy = false;
-        }
+        let recipient = self.recipients.iter_mut().find(|it| it.target.id == attempt.target);
+        let faults = recipient.and_then(|it| it.sending.take()).unwrap_or_default();
 
         let mut rows = Vec::new();
         for id in std::iter::once(&attempt.incident).chain(&attempt.merged) {
             if let Some(row) = self.table.row_mut(id) {
-                row.deliveries.entry(attempt.target.clone()).or_default().record(&attempt);
+                let delivery = row.deliveries.entry(attempt.target.clone()).or_default();
+                delivery.record(&attempt);
+                if attempt.failure.is_none() {
+                    delivery.record_faults(&faults);
+                }
                 rows.push(row.clone());
             }
         }
@@ -413,7 +431,7 @@ impl Incidents {
         if self.is_keeper() {
             self.keep();
         } else if self.roles.keeper(now.monotonic_ms).is_some() {
-            self.keeper = Keeper::default();
+            self.keeper.retire();
             self.report = None;
             self.was_interrupted = false;
             self.booted_ms = 0;
@@ -500,6 +518,12 @@ impl Incidents {
             self.log_faults(&health);
             self.facts.forget_recovered(&health);
             self.health = Some(health);
+
+            let checkpoint = Some(self.keeper.checkpoint());
+            if checkpoint != self.checkpoint {
+                self.checkpoint.clone_from(&checkpoint);
+                self.send(Update { checkpoint, ..Update::default() });
+            }
         }
 
         let shared = Some((self.facts.clone(), self.long_timers()));
@@ -610,9 +634,9 @@ impl Incidents {
         let mistaken = cut_off(&self.table, self.now.wall_ms);
         rows.retain(|row| mistaken.iter().all(|it| it.incident.id != row.incident.id));
 
-        for recipient in self.recipients.iter_mut().filter(|it| !it.is_busy) {
+        for recipient in self.recipients.iter_mut().filter(|it| it.sending.is_none()) {
             if let Some(due) = recipient.outbox.next(&recipient.target, &rows, turn, now_ms) {
-                recipient.is_busy = true;
+                recipient.sending = Some(due.row.faults());
                 self.outputs.push_back(Output::Deliver(Box::new(due)));
             }
         }

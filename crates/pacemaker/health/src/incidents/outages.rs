@@ -1,35 +1,79 @@
 //! Measures outages. The health says whether a service works, and the events since the previous health say since when.
+//!
+//! The keeper sends this state to the other nodes, so that its successor continues the measurement.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use base::FenceAction;
-use event_log::history::{Interval, OPEN, Outage, primitive_id};
+use event_log::history::{Interval, OPEN, Outage};
 use event_log::{Active, Entry, Event};
+use serde::{Deserialize, Serialize};
 
 use crate::{Health, Level, Origin, Problem, Reason};
 
 /// The first failed attempt of a check is dated by its node's clock, and is not believed if it is older than this.
 const CHECK_AGE_MAX_MS: i64 = 120_000;
+/// The most services whose state is sent to the other nodes.
+const SHARED_MAX: usize = 1_000;
 
-#[derive(Debug, Default)]
+/// What is known about an ongoing outage.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Evidence {
+    /// The service has failed, has been stopped, or has needed a start.
+    #[default]
+    Certain,
+    /// It may have kept running on its node, which was lost or is being probed again.
+    Presumed,
+    /// It may have been running anywhere in another partition.
+    NoQuorum,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 struct Service {
     /// The nodes that serve its clients.
     nodes: Vec<String>,
     /// The end of its last outage.
     up_since_ms: i64,
     outage: Option<Outage>,
-    /// The outage began with the loss of a node, on which the service may have kept running.
-    is_presumed: bool,
+    evidence: Evidence,
 }
+
+/// What a keeper passes on to its successor.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Checkpoint(BTreeMap<String, Service>);
 
 #[derive(Debug, Default)]
 pub(super) struct Outages {
     services: BTreeMap<String, Service>,
     /// Those that have ended since the previous health.
     ended: Vec<Outage>,
+    /// When the checkpoint arrived. It includes the earlier events.
+    restored_ms: Option<i64>,
 }
 
 impl Outages {
+    pub fn checkpoint(&self) -> Checkpoint {
+        Checkpoint(self.services.iter().take(SHARED_MAX).map(|(id, it)| (id.clone(), it.clone())).collect())
+    }
+
+    /// The clock of the checkpoint's author is `behind_ms` behind.
+    pub fn restore(checkpoint: Checkpoint, behind_ms: i64, now_ms: i64) -> Outages {
+        let mut outages = Outages { services: checkpoint.0, ..Outages::default() };
+        outages.shift(behind_ms);
+        outages.restored_ms = Some(now_ms);
+        outages
+    }
+
+    /// Counts a service as down since quorum was lost, unless this keeper has been observing it or finds it running.
+    pub fn presume(&mut self, health: &Health, id: &str, since_ms: i64) {
+        if !self.services.contains_key(id) && health.primitives.get(id).is_some_and(|it| it.is_service) {
+            self.services.insert(id.into(), Service::default());
+            self.begin(health, id, "", since_ms, Evidence::NoQuorum);
+        }
+    }
+
     /// Continues an outage that another keeper has recorded.
     pub fn resume(&mut self, outage: &Outage) {
         let service = || Service { outage: Some(outage.clone()), ..Service::default() };
@@ -46,7 +90,13 @@ impl Outages {
         self.ended.iter().chain(self.services.values().filter_map(|it| it.outage.as_ref()))
     }
 
+    /// Those that may be side effects of a failure. A service that was disabled or was found running has had none.
+    pub fn interruptions(&self) -> impl Iterator<Item = &Outage> {
+        self.all().filter(|it| it.is_ongoing() || (it.to_node.is_some() && !it.is_unobserved))
+    }
+
     pub fn shift(&mut self, by_ms: i64) {
+        self.restored_ms = self.restored_ms.map(|ms| ms.saturating_add(by_ms));
         for service in self.services.values_mut() {
             service.up_since_ms = service.up_since_ms.saturating_add(by_ms);
             if let Some(outage) = &mut service.outage {
@@ -60,9 +110,9 @@ impl Outages {
         for (id, _) in health.primitives.iter().filter(|(_, it)| it.is_service) {
             self.services.entry(id.clone()).or_default();
         }
-        self.learn_from_failed_stops(health, events);
-        self.learn_from_demotions(health, events);
-        for entry in events {
+
+        let restored_ms = self.restored_ms.take();
+        for entry in events.iter().filter(|it| Some(it.at_ms) >= restored_ms) {
             self.replay(health, entry);
         }
 
@@ -83,9 +133,14 @@ impl Outages {
         let before = std::mem::replace(&mut service.nodes, nodes.clone());
 
         match (nodes.first(), trouble) {
+            (Some(_), _) if service.outage.is_some() && service.evidence == Evidence::NoQuorum => {
+                service.outage = None
+            }
             (Some(node), _) => {
-                if let Some(outage) =
-                    service.outage.as_mut().filter(|it| service.is_presumed && nodes.contains(&it.from_node))
+                if let Some(outage) = service
+                    .outage
+                    .as_mut()
+                    .filter(|it| service.evidence == Evidence::Presumed && nodes.contains(&it.from_node))
                 {
                     outage.is_unobserved = true;
                 }
@@ -102,7 +157,9 @@ impl Outages {
             (None, Some(problem)) if problem.origin != Origin::Fault && before.is_empty() => {}
             (None, Some(problem)) => {
                 let node = before.first().or(problem.node.as_ref()).map_or("", String::as_str);
-                self.begin(health, id, node, began_ms(problem, now_ms));
+                let evidence =
+                    if problem.origin == Origin::Fault { Evidence::Certain } else { Evidence::Presumed };
+                self.begin(health, id, node, began_ms(problem, now_ms), evidence);
             }
         }
     }
@@ -111,12 +168,18 @@ impl Outages {
         let at_ms = entry.at_ms;
         match &entry.event {
             Event::Operation { resource, operation, node, took_ms, failure, active, .. } => {
-                let id = primitive_id(resource);
+                let id = health.relations.service_of(resource);
                 if let Some(active) = active {
                     self.learn(health, id, active);
                 }
 
                 let last_step = if is_promotable(health, id) { "promote" } else { "start" };
+                if operation == last_step
+                    && let Some(service) = self.services.get_mut(id)
+                {
+                    service.evidence = Evidence::Certain;
+                }
+
                 match (operation.as_str(), failure) {
                     ("stop" | "demote", _) => {
                         self.leave(health, id, node, at_ms.saturating_sub_unsigned(*took_ms))
@@ -133,7 +196,7 @@ impl Outages {
             }
             Event::Lost { node, noticed_after_ms, resources } => {
                 for (id, active) in resources {
-                    self.learn(health, primitive_id(id), active);
+                    self.learn(health, health.relations.service_of(id), active);
                 }
                 self.lose(health, node, at_ms.saturating_sub_unsigned(noticed_after_ms.unwrap_or(0)));
             }
@@ -155,7 +218,7 @@ impl Outages {
         }
     }
 
-    /// A new keeper has not seen where a service ran before the failure.
+    /// A keeper without a checkpoint has not seen where a service ran before the failure.
     fn learn(&mut self, health: &Health, id: &str, active: &Active) {
         if let Some(service) =
             self.services.get_mut(id).filter(|it| it.nodes.is_empty() && it.outage.is_none())
@@ -168,59 +231,11 @@ impl Outages {
         }
     }
 
-    /// A DC that fails a stop is fenced. Only the stops tell its successor that the service and its group ran there.
-    fn learn_from_failed_stops(&mut self, health: &Health, events: &[Entry]) {
-        let owner = |id: &str| health.primitives.get(id).map(|it| &it.owner);
-        let mut failed = Vec::new();
-        for entry in events.iter().rev() {
-            // A failure has `active` if other instances of a clone were running.
-            let Event::Operation { resource, operation, node, failure, active: None, .. } = &entry.event
-            else {
-                continue;
-            };
-            if operation != "stop" {
-                continue;
-            }
-
-            let id = primitive_id(resource);
-            if failure.is_some() {
-                failed.push((owner(id), node));
-            }
-            if failed.contains(&(owner(id), node)) {
-                self.learn(health, id, &Active { nodes: vec![node.clone()], promoted: Vec::new() });
-            }
-        }
-    }
-
-    /// Likewise, only the demotions on that node tell the successor that it had the primary.
-    fn learn_from_demotions(&mut self, health: &Health, events: &[Entry]) {
-        let mut failed_nodes = BTreeSet::new();
-        let mut demoted = BTreeSet::new();
-        let mut promoted = BTreeSet::new();
-        for entry in events {
-            let Event::Operation { resource, operation, node, failure, .. } = &entry.event else { continue };
-            match (operation.as_str(), failure) {
-                ("stop", Some(_)) => failed_nodes.insert(node),
-                ("demote", _) => demoted.insert((primitive_id(resource), node)),
-                ("promote", None) => promoted.insert((primitive_id(resource), node)),
-                _ => continue,
-            };
-        }
-
-        for (id, node) in demoted.into_iter().filter(|(_, node)| failed_nodes.contains(node)) {
-            let Some(primitive) = health.primitives.get(id) else { continue };
-            // A primary that was not promoted in this time has served the clients throughout.
-            if primitive.place.nodes.iter().all(|it| promoted.contains(&(id, it))) {
-                self.learn(health, id, &Active { nodes: Vec::new(), promoted: vec![node.clone()] });
-            }
-        }
-    }
-
     fn lose(&mut self, health: &Health, node: &str, at_ms: i64) {
         let hit = self.services.iter().filter(|(_, it)| it.nodes.iter().any(|own| own == node));
         for id in hit.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
             self.leave(health, &id, node, at_ms);
-            self.services.entry(id).and_modify(|it| it.is_presumed = true);
+            self.services.entry(id).and_modify(|it| it.evidence = Evidence::Presumed);
         }
     }
 
@@ -229,7 +244,7 @@ impl Outages {
         let Some(index) = service.nodes.iter().position(|own| own == node) else { return };
         service.nodes.remove(index);
         if service.nodes.is_empty() {
-            self.begin(health, id, node, at_ms);
+            self.begin(health, id, node, at_ms, Evidence::Certain);
         }
     }
 
@@ -249,9 +264,9 @@ impl Outages {
         self.end(id, Some(node), at_ms);
     }
 
-    fn begin(&mut self, health: &Health, id: &str, node: &str, at_ms: i64) {
+    fn begin(&mut self, health: &Health, id: &str, node: &str, at_ms: i64, evidence: Evidence) {
         let Some(service) = self.services.get_mut(id).filter(|it| it.outage.is_none()) else { return };
-        service.is_presumed = false;
+        service.evidence = evidence;
         service.outage = Some(Outage {
             resource: id.into(),
             from_node: node.into(),
@@ -260,6 +275,11 @@ impl Outages {
             is_promotion: is_promotable(health, id),
             is_unobserved: false,
         });
+
+        // The services of a guest node end with their virtual machine, without a stop of their own.
+        if let Some(guest) = health.relations.guest_node_of(id) {
+            self.lose(health, guest, at_ms);
+        }
     }
 
     fn end(&mut self, id: &str, node: Option<&str>, at_ms: i64) {

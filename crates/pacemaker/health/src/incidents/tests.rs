@@ -22,13 +22,14 @@ struct Dc {
     options: Options,
     log: Vec<Entry>,
     sent: Vec<Due>,
+    updates: Vec<Update>,
 }
 
 impl Dc {
     fn new(options: Options) -> Dc {
         let now = Now { monotonic_ms: 0, wall_ms: 1_000_000_000 };
         let incidents = Incidents::new(now, "n1".into(), String::new(), Stored::default());
-        let mut dc = Dc { incidents, now, options, log: Vec::new(), sent: Vec::new() };
+        let mut dc = Dc { incidents, now, options, log: Vec::new(), sent: Vec::new(), updates: Vec::new() };
         dc.restart();
         dc.run(&pair(HEALTHY), 5);
         dc
@@ -40,7 +41,11 @@ impl Dc {
     }
 
     fn start(&mut self, stored: Stored) {
-        self.incidents = Incidents::new(self.now, "n1".into(), self.now.monotonic_ms.to_string(), stored);
+        self.elect(Incidents::new(self.now, "n1".into(), self.now.monotonic_ms.to_string(), stored));
+    }
+
+    fn elect(&mut self, incidents: Incidents) {
+        self.incidents = incidents;
         let partition =
             Partition { members: ["n1".into()].into(), dc: Some("n1".into()), has_upstream_dc: false };
         self.incidents.handle_partition(self.now, partition);
@@ -53,9 +58,22 @@ impl Dc {
         }]);
     }
 
+    /// Replaces the keeper with one that has only received its updates.
+    fn hand_over(&mut self) {
+        let mut successor = Incidents::new(self.now, "n1".into(), "next".into(), Stored::default());
+        for update in self.updates.drain(..) {
+            successor.handle_update(self.now, "n2", Update { now_ms: self.now.wall_ms, ..update });
+        }
+        self.elect(successor);
+    }
+
     fn note(&mut self, entry: Entry) {
         self.log.push(entry.clone());
         self.incidents.handle_event(self.now, entry);
+    }
+
+    fn last_news(&self) -> String {
+        self.sent.last().unwrap().row.incident.news(self.now.wall_ms)
     }
 
     /// Returns the severities of the messages in that time.
@@ -73,7 +91,7 @@ impl Dc {
                         self.sent.push(*due);
                     }
                     Output::Announce(entry) => self.incidents.handle_event(self.now, *entry),
-                    Output::Send(_) => {}
+                    Output::Send(update) => self.updates.push(*update),
                 }
             }
         }
@@ -302,19 +320,23 @@ fn a_new_keeper_does_not_take_a_restarted_instance_for_the_only_one() {
 }
 
 #[test]
-fn the_time_since_quorum_returned_does_not_pass_for_the_downtime() {
-    let mut dc = Dc::new(Options::default());
-    dc.note(loss_of_holder());
-    dc.note(Entry::new(0, Event::Quorum { has: false }));
-    dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 60);
-    dc.run(&down(), 1);
-    dc.run(&pair(HEALTHY), 10);
+fn the_time_without_quorum_is_downtime_unless_the_service_is_found_running() {
+    for (is_started, expected) in [
+        (true, "a runs on n1 after up to 40 s of downtime"),
+        (false, "the state of the services is unknown for 41 s"),
+    ] {
+        let mut dc = Dc::new(Options::default());
+        dc.note(loss_of_holder());
+        dc.note(Entry::new(0, Event::Quorum { has: false }));
+        dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 40);
 
-    let incident = &dc.sent.last().unwrap().row.incident;
-    let news = incident.news(0);
-    assert!(news.starts_with("a runs on n1 after an unknown downtime"), "{news}");
-    let report = incident.report(&[], dc.now.wall_ms, &|ms| ms.to_string());
-    assert!(report.contains("unavailable for at least 1"), "{report}");
+        dc.hand_over();
+        if is_started {
+            dc.note(operation("a", "start", "n1", None));
+        }
+        assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+        assert!(dc.last_news().contains(expected), "{}", dc.last_news());
+    }
 }
 
 #[test]
@@ -338,7 +360,8 @@ fn a_failure_during_a_move_names_the_whole_group_and_no_other_service() {
 fn a_new_keeper_measures_the_outage_of_a_group_that_its_predecessor_failed_to_stop() {
     let group = format!("<group id='g'>{}{}</group>", primitive("a", ""), primitive("b", ""));
     let mut dc = Dc::new(Options::default());
-    dc.start(Stored::default());
+    dc.run(&cib(&group, "", ["", "a:start:0 b:start:0"]), 5);
+    dc.hand_over();
     dc.note(operation("b", "stop", "n2", None));
     dc.note(operation("a", "stop", "n2", Some("busy")));
 
@@ -359,23 +382,18 @@ fn a_new_keeper_measures_the_time_without_a_primary_after_a_failed_stop() {
         "<meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/></meta_attributes>";
     let clone = format!("<clone id='c'>{promotable}{}</clone>", primitive("a", ""));
 
-    for was_only_primary in [true, false] {
-        let mut dc = Dc::new(Options::default());
-        dc.start(Stored::default());
-        dc.note(operation("a", "demote", "n2", None));
-        dc.note(operation("a", "stop", "n2", Some("busy")));
+    let mut dc = Dc::new(Options::default());
+    dc.run(&cib(&clone, "", ["a:start:0", "a:promote:0"]), 1);
+    dc.hand_over();
+    dc.note(operation("a", "demote", "n2", None));
+    dc.note(operation("a", "stop", "n2", Some("busy")));
 
-        dc.now.monotonic_ms += 9_000;
-        dc.now.wall_ms += 9_000;
-        dc.note(loss());
-        if was_only_primary {
-            dc.note(operation("a", "promote", "n1", None));
-        }
-        dc.run(&cib(&clone, "", ["a:promote:0", "offline"]), 10);
-
-        let downtime_s = dc.sent[0].row.incident.downtime_ms(dc.now.wall_ms) / 1_000;
-        assert_eq!(downtime_s, if was_only_primary { 9 } else { 0 });
-    }
+    dc.now.monotonic_ms += 9_000;
+    dc.now.wall_ms += 9_000;
+    dc.note(loss());
+    dc.note(operation("a", "promote", "n1", None));
+    dc.run(&cib(&clone, "", ["a:promote:0", "offline"]), 10);
+    assert_eq!(dc.sent[0].row.incident.downtime_ms(dc.now.wall_ms), 9_000);
 }
 
 #[test]
@@ -389,4 +407,83 @@ fn an_ignored_failure_of_a_monitor_is_no_outage() {
     dc.note(operation("a", "monitor", "n1", Some("read-only")));
     assert_eq!(dc.run(&failing, 10), [Warning]);
     assert_eq!(dc.sent[0].row.incident.outages, []);
+}
+
+#[test]
+fn a_dependent_that_a_later_transition_restarts_has_its_own_downtime() {
+    let resources = primitive("a", "") + &primitive("b", "");
+    let constraints = "<rsc_order id='x' first='a' then='b'/><rsc_location id='l' rsc='b' node='n1' score='9'/>".to_string() + &ban("n2");
+let with = |history| cib(&resources, &constraints, [history, ""]);
+    let mut dc = Dc::new(Options::default());
+    dc.run(&with("a:start:0 b:start:0"), 5);
+
+    dc.note(operation("a", "monitor", "n1", Some("dead")));
+    dc.run(&with("b:start:0"), 20);
+    dc.note(operation("b", "stop", "n1", None));
+    dc.run(&with(""), 12);
+    dc.note(operation("a", "start", "n1", None));
+    dc.note(operation("b", "start", "n1", None));
+    assert_eq!(dc.run(&with("a:start:0 b:start:0"), 10), [Info]);
+
+    let news = dc.last_news();
+    assert!(news.contains("a runs on n1 after 32 s") && news.contains("b runs on n1 after 12 s"), "{news}");
+}
+
+#[test]
+fn a_move_whose_target_is_lost_with_the_keeper_is_an_outage() {
+    let mut dc = Dc::new(Options::default());
+    dc.note(operation("a", "stop", "n1", None));
+    dc.run(&pair(["", ""]), 12);
+
+    dc.hand_over();
+    dc.note(loss());
+    dc.note(operation("a", "start", "n1", None));
+    dc.run(&pair(ALONE), 10);
+    assert_eq!(dc.last_news(), "a runs on n1 after 12 s of downtime; node n2 was lost");
+}
+
+#[test]
+fn fencing_that_fails_after_the_first_message_is_sent_once() {
+    let mut dc = Dc::new(Options::default());
+    dc.note(loss());
+    assert_eq!(dc.run(&pair(ALONE), 10), [Warning]);
+
+    for expected in [&[Warning][..], &[]] {
+        let failure = Some("no route".into());
+        dc.note(Entry::new(
+            0,
+            Event::Fenced { node: "n2".into(), action: "reboot".into(), by: "n1".into(), failure },
+        ));
+        assert_eq!(dc.run(&pair(ALONE), 10), expected);
+        dc.hand_over();
+    }
+}
+
+#[test]
+fn an_outage_names_its_failure_even_if_an_older_warning_has_that_node() {
+    let mut dc = Dc::new(Options::default());
+    dc.note(loss());
+    dc.run(&pair(ALONE), 10);
+    dc.run(&pair(["", "a:start:0"]), 1);
+
+    dc.note(loss_of_holder());
+    assert_eq!(dc.run(&with_attribute(&pair(["", "offline"]), "standby", "on"), 10), [Critical]);
+    assert_eq!(dc.last_news(), "a is unavailable; node n2 was lost; n1 is in standby or maintenance");
+}
+
+#[test]
+fn the_services_of_a_guest_node_are_down_with_its_virtual_machine() {
+    let guest = "<meta_attributes id='m'><nvpair id='r' name='remote-node' value='g'/></meta_attributes>";
+    let mut running =
+        health(&cib(&(primitive("a", "") + &primitive("vm", guest)), "", ["a:start:0 vm:start:0", ""]), &[]);
+    running.primitives.get_mut("a").unwrap().place.nodes = vec!["g".into()];
+
+    let mut outages = Outages::default();
+    outages.update(&running, &[], 0);
+    let events = [
+        Entry { at_ms: 1_000, ..operation("vm", "monitor", "n1", Some("dead")) },
+        Entry { at_ms: 9_000, ..operation("a", "start", "g", None) },
+    ];
+    outages.update(&running, &events, 10_000);
+    assert_eq!(outages.of("a").map(|it| it.time.length_ms()).collect::<Vec<_>>(), [8_000]);
 }
