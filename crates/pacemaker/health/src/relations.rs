@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::Score;
+use cib_model::vip;
 use event_log::history::primitive_id;
 use scheduler::Schedule;
 
@@ -15,6 +17,8 @@ pub struct Relations {
     guests: BTreeMap<String, String>,
     /// The bundle of each container.
     bundles: BTreeMap<String, String>,
+    /// For each cloned service, the addresses that need its instance on their own node.
+    addresses: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Relations {
@@ -39,13 +43,22 @@ impl Relations {
             }
         }
 
+        let addresses = addresses_of_clones(schedule, primitives);
+        for (clone, own) in &addresses {
+            links.extend(own.iter().map(|address| [clone.as_str(), address.as_str()]));
+        }
         relations.families = connected_components(&links);
+        relations.addresses = addresses;
         relations
     }
 
     /// Whether groups, virtual IPs, colocations or mandatory orderings connect two resources.
     pub(crate) fn connects(&self, first: &str, second: &str) -> bool {
         self.families.get(first).is_some_and(|family| self.families.get(second) == Some(family))
+    }
+
+    pub(crate) fn addresses_of(&self, clone: &str) -> impl Iterator<Item = &String> {
+        self.addresses.get(clone).into_iter().flatten()
     }
 
     pub(crate) fn guest_node_of(&self, service: &str) -> Option<&str> {
@@ -56,6 +69,44 @@ impl Relations {
     pub(crate) fn service_of<'a>(&'a self, resource: &'a str) -> &'a str {
         self.bundles.get(resource).map_or(primitive_id(resource), String::as_str)
     }
+}
+
+/// An address needs the clone with which it must be colocated, and that of the unit which it checks.
+fn addresses_of_clones(
+    schedule: &Schedule,
+    primitives: &BTreeMap<String, Primitive>,
+) -> BTreeMap<String, BTreeSet<String>> {
+    let state = &schedule.state;
+    let top = |index| state.resource(state.config.top(index));
+
+    // Pairs of a top-level resource and the owner of the addresses that need it.
+    let mut needs = Vec::new();
+    for colocation in schedule.constraints.colocations.iter().filter(|it| it.score == Score::INFINITY) {
+        needs.push((top(colocation.primary), top(colocation.dependent).configured_id().as_str()));
+    }
+    for vip in vip::all(&state.config.cib) {
+        let Some(unit) = vip.unit().map(|it| it.trim_end_matches(".service")) else { continue };
+        let found = state.config.resources.enumerate().find(|(_, it)| {
+            it.is_primitive()
+                && it.agent().kind.as_deref().is_some_and(|kind| kind.trim_end_matches(".service") == unit)
+        });
+        needs.extend(found.map(|(index, _)| (top(index), vip.leader.id())));
+    }
+
+    let mut members: BTreeMap<&str, Vec<(&String, &Primitive)>> = BTreeMap::new();
+    for (id, primitive) in primitives.iter().filter(|(_, it)| it.is_service) {
+        members.entry(&primitive.owner).or_default().push((id, primitive));
+    }
+
+    let mut all: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for (clone, owner) in needs.into_iter().filter(|(it, _)| it.as_clone().is_some() && !it.is_promotable) {
+        for (service, _) in members.get(clone.configured_id().as_str()).into_iter().flatten() {
+            let addresses =
+                members.get(owner).into_iter().flatten().filter(|(_, it)| it.place.address.is_some());
+            all.entry((*service).clone()).or_default().extend(addresses.map(|(id, _)| (*id).clone()));
+        }
+    }
+    all
 }
 
 fn connected_components(links: &[[&str; 2]]) -> BTreeMap<String, usize> {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use event_log::decision::{Action, Verb};
 use event_log::history::{Outage, duration};
-use event_log::incident::{Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
+use event_log::incident::{Bound, Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
 
 use super::Translate;
 use crate::{Language, phrases};
@@ -171,7 +171,9 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
         State::Resolved if incident.outages.is_empty() => parts.push("no se observó inactividad".into()),
         State::Resolved => {
             let title = format!("recuperación en {} como máximo", duration(incident.downtime_ms(now_ms)));
-            parts.extend(named(&title, &|one| incident.is_timed_recovery(one)));
+            parts.extend(named(&title, &|one| incident.recovery(one).is_some_and(|it| it != Bound::AtLeast)));
+            parts
+                .extend(named("de nuevo en servicio", &|one| incident.recovery(one) == Some(Bound::AtLeast)));
             parts.extend(named("aún en ejecución", &|one| one.is_unobserved && one.to_node.is_some()));
             parts.extend(named("inactividad desconocida", &|one| one.is_unobserved && one.to_node.is_none()));
             parts.extend(named("deshabilitados o eliminados", &|one| {

@@ -202,9 +202,9 @@ pub struct Failure {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bound {
     Exact,
-    /// It includes the periods that were not observed.
+    /// It includes time in which the service may have been running elsewhere.
     AtMost,
-    /// It omits such a period.
+    /// It omits time in which the service may have been down.
     AtLeast,
 }
 
@@ -358,23 +358,27 @@ impl Incident {
 
     #[must_use]
     pub fn bound(&self, resource: &str) -> Bound {
-        let is_included = |period: &Interval| {
-            let mut own = self.outages.iter().filter(|it| it.resource == resource);
-            own.any(|it| (it.time.from_ms..it.time.to_ms).contains(&period.from_ms))
-        };
-        if self.unobserved.is_empty() {
-            Bound::Exact
-        } else if self.unobserved.iter().all(is_included) {
-            Bound::AtMost
-        } else {
-            Bound::AtLeast
+        let own = || self.outages.iter().filter(|it| it.resource == resource);
+        let is_included =
+            |period: &Interval| own().any(|it| (it.time.from_ms..it.time.to_ms).contains(&period.from_ms));
+        // The last contact with a remote or guest node is unknown. Its connection has the name of the node.
+        let was_on_lost_remote =
+            own().any(|outage| self.failures.iter().any(|it| it.resource == outage.from_node));
+        if was_on_lost_remote || !self.unobserved.iter().all(is_included) {
+            return Bound::AtLeast;
         }
+
+        let mut splits =
+            self.problems.iter().filter(|it| it.reason == Reason::MayRunTwice).chain(&self.duplicates);
+        let has_survived_loss = matches!(self.trigger, Trigger::NodeLost { .. })
+            && splits.any(|it| it.resource.as_deref() == Some(resource));
+        if has_survived_loss || !self.unobserved.is_empty() { Bound::AtMost } else { Bound::Exact }
     }
 
-    /// Whether an outage has ended in a recovery, and [`Incident::downtime_ms`] is an upper limit for it.
+    /// The bound of an outage that has ended in an observed recovery.
     #[must_use]
-    pub fn is_timed_recovery(&self, outage: &Outage) -> bool {
-        outage.to_node.is_some() && !outage.is_unobserved && self.bound(&outage.resource) != Bound::AtLeast
+    pub fn recovery(&self, outage: &Outage) -> Option<Bound> {
+        (outage.to_node.is_some() && !outage.is_unobserved).then(|| self.bound(&outage.resource))
     }
 
     /// The lost nodes whose services were taken over without fencing.

@@ -154,11 +154,9 @@ impl Incident {
             parts.push(format!("no longer missing: {}", nodes.join(", ")));
         }
         let further = self.further_problems().filter(|it| !it.is_missing_node());
-        parts.extend(further.take(NAMED_MAX).map(|it| match (&it.reason, &it.detail) {
+        parts.extend(further.take(NAMED_MAX).map(|it| match (&it.reason, &it.resource, &it.detail) {
             // The first sentence has said that the service is down.
-            (Reason::NotRunning | Reason::NoPrimary, Some(detail)) if self.places.len() == 1 => {
-                detail.clone()
-            }
+            (Reason::NotRunning | Reason::NoPrimary, Some(id), Some(detail)) => format!("{id}: {detail}"),
             _ => it.to_string(),
         }));
         parts.extend(self.remarks_on_nodes());
@@ -281,7 +279,18 @@ impl Incident {
             State::Resolved if self.outages.is_empty() => parts.push("no downtime was observed".into()),
             State::Resolved => {
                 let within = format!("recovered within {}", duration(self.downtime_ms(now_ms)));
-                parts.extend(self.sentence(|it| self.is_timed_recovery(it), "was", "were", &within));
+                parts.extend(self.sentence(
+                    |it| self.recovery(it).is_some_and(|bound| bound != Bound::AtLeast),
+                    "was",
+                    "were",
+                    &within,
+                ));
+                parts.extend(self.sentence(
+                    |it| self.recovery(it) == Some(Bound::AtLeast),
+                    "was",
+                    "were",
+                    "recovered",
+                ));
                 parts.extend(self.sentence(
                     |it| it.is_unobserved && it.to_node.is_some(),
                     "was",

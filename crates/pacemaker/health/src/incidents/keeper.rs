@@ -17,7 +17,7 @@ use super::details::{self, Details};
 use super::grace::{self, Finding, Timer};
 use super::outages::{Checkpoint, Outages};
 use super::quorum;
-use crate::{Health, Level, Problem, Reason};
+use crate::{Health, Level, Origin, Problem, Reason};
 
 /// Faults that appear within this time are one incident. It ends before the first message is due.
 const TOGETHER_MS: i64 = 1_500;
@@ -427,8 +427,13 @@ impl Keeper {
     fn review(&mut self, row: &mut Row, findings: &[Finding<'_>], health: &Health, now_ms: i64) {
         let claims: BTreeSet<Claim> = row.claims.drain(..).collect();
         let own: Vec<_> = findings.iter().filter(|it| it.counts && claims.contains(&it.claim)).collect();
-        let supported: BTreeSet<&Claim> = own.iter().map(|it| &it.claim).collect();
-        row.incident.problems = own.iter().map(|it| it.problem.clone()).collect();
+        let mut supported: BTreeSet<Claim> = own.iter().map(|it| it.claim.clone()).collect();
+
+        let mut hidden = std::mem::take(&mut row.incident.problems);
+        hidden.retain(|it| is_hidden(it, health) && !supported.contains(&Claim::of(it)));
+        supported.extend(hidden.iter().map(Claim::of));
+        supported.extend(row.incident.unavailable().map(outage_claim));
+        row.incident.problems = own.iter().map(|it| it.problem.clone()).chain(hidden).collect();
         details::summarise(&mut row.incident, health);
 
         let mut ended_ms = None;
@@ -467,6 +472,28 @@ impl Keeper {
 
 fn outage_claim(resource: &str) -> Claim {
     Claim::new(Subject::Resource(resource.into()), Severity::Critical)
+}
+
+/// Whether the loss of a node or of quorum keeps the health from showing a fault, which must not count as its repair.
+fn is_hidden(problem: &Problem, health: &Health) -> bool {
+    let is_lost = |node: &String| {
+        health
+            .problems
+            .iter()
+            .any(|it| it.is_missing_node() && it.origin == Origin::Fault && it.node.as_ref() == Some(node))
+    };
+    let is_on_lost_node = problem.node.as_ref().is_some_and(is_lost);
+    match &problem.reason {
+        _ if problem.level > Level::Degraded => false,
+        Reason::LastVote => !health.has_quorum(),
+        Reason::LinkDown { peer, .. } => is_on_lost_node || is_lost(peer),
+        Reason::CheckFailed { .. }
+        | Reason::DiskFull { .. }
+        | Reason::MissingInstances { .. }
+        | Reason::NodeUnhealthy
+        | Reason::NoFailover => is_on_lost_node,
+        _ => false,
+    }
 }
 
 /// Whether the recovery of a resource can cause this outage.

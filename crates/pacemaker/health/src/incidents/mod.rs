@@ -643,7 +643,7 @@ impl Incidents {
     }
 }
 
-/// Whether a row is the view of a node that was itself cut off: it could tell nobody, and another partition has a row about
+/// Whether a row is the view of a node that was itself cut off: it could tell nobody, and a partition with quorum has a row about
 /// the loss of that node. Sending it now would blame the nodes that kept working.
 fn is_cut_off(row: &Row, table: &Table) -> bool {
     let Some(observer) = row.incident.observer.as_ref() else {
@@ -658,7 +658,7 @@ fn is_cut_off(row: &Row, table: &Table) -> bool {
         )
     };
     table.rows.iter().any(|other| {
-        matches!(&other.incident.trigger, Trigger::NodeLost { nodes, .. } if nodes.contains(observer))
+        matches!(&other.incident.trigger, Trigger::NodeLost { nodes, quorum_lost: false } if nodes.contains(observer))
             && !other.entry_ids.is_disjoint(&row.entry_ids)
             && standing(other) > standing(row)
     })

@@ -38,6 +38,8 @@ struct Service {
     up_since_ms: i64,
     outage: Option<Outage>,
     evidence: Evidence,
+    /// This address is still in place, but the instance of that clone on its node has failed.
+    awaits: Option<String>,
 }
 
 /// What a keeper passes on to its successor.
@@ -132,6 +134,12 @@ impl Outages {
         let Some(service) = self.services.get_mut(id) else { return };
         let before = std::mem::replace(&mut service.nodes, nodes.clone());
 
+        service.awaits.take_if(|clone| !nodes.iter().any(|node| lacks_instance(health, clone, node)));
+        if service.awaits.is_some() {
+            service.nodes.clear();
+            return;
+        }
+
         match (nodes.first(), trouble) {
             (Some(_), _) if service.outage.is_some() && service.evidence == Evidence::NoQuorum => {
                 service.outage = None
@@ -174,10 +182,11 @@ impl Outages {
                 }
 
                 let last_step = if is_promotable(health, id) { "promote" } else { "start" };
-                if operation == last_step
-                    && let Some(service) = self.services.get_mut(id)
-                {
-                    service.evidence = Evidence::Certain;
+                if let Some(service) = self.services.get_mut(id) {
+                    service.awaits = None;
+                    if operation == last_step {
+                        service.evidence = Evidence::Certain;
+                    }
                 }
 
                 match (operation.as_str(), failure) {
@@ -186,10 +195,12 @@ impl Outages {
                     }
                     ("monitor", Some(_)) if ignores_failure(health, id) => {}
                     ("monitor" | "asyncmon" | "start" | "promote", Some(_)) => {
-                        self.leave(health, id, node, at_ms)
+                        self.leave(health, id, node, at_ms);
+                        self.interrupt_addresses(health, id, node, at_ms);
                     }
                     (done, None) if done == last_step || done == "migrate_from" => {
-                        self.arrive(health, id, node, at_ms)
+                        self.arrive(health, id, node, at_ms);
+                        self.restore_addresses(health, id, node, at_ms);
                     }
                     _ => {}
                 }
@@ -228,6 +239,26 @@ impl Outages {
             } else {
                 &active.nodes
             });
+        }
+    }
+
+    /// The clients of an address reach only the instance on its node, however many others are running.
+    fn interrupt_addresses(&mut self, health: &Health, clone: &str, node: &str, at_ms: i64) {
+        for id in health.relations.addresses_of(clone) {
+            if let Some(address) = self.services.get_mut(id).filter(|it| it.nodes == [node]) {
+                address.awaits = Some(clone.into());
+                self.leave(health, id, node, at_ms);
+            }
+        }
+    }
+
+    fn restore_addresses(&mut self, health: &Health, clone: &str, node: &str, at_ms: i64) {
+        for id in health.relations.addresses_of(clone) {
+            let Some(address) = self.services.get_mut(id) else { continue };
+            let is_there = address.outage.as_ref().is_some_and(|it| it.from_node == node);
+            if is_there && address.awaits.take_if(|it| it == clone).is_some() {
+                self.arrive(health, id, node, at_ms);
+            }
         }
     }
 
@@ -291,6 +322,11 @@ impl Outages {
         service.up_since_ms = at_ms;
         self.ended.push(outage);
     }
+}
+
+fn lacks_instance(health: &Health, clone: &str, node: &String) -> bool {
+    health.services.get(clone) > Some(&Level::Ok)
+        && health.primitives.get(clone).is_some_and(|it| !it.place.nodes.contains(node))
 }
 
 fn is_promotable(health: &Health, id: &str) -> bool {

@@ -412,8 +412,11 @@ fn an_ignored_failure_of_a_monitor_is_no_outage() {
 #[test]
 fn a_dependent_that_a_later_transition_restarts_has_its_own_downtime() {
     let resources = primitive("a", "") + &primitive("b", "");
-    let constraints = "<rsc_order id='x' first='a' then='b'/><rsc_location id='l' rsc='b' node='n1' score='9'/>".to_string() + &ban("n2");
-let with = |history| cib(&resources, &constraints, [history, ""]);
+    let constraints =
+        "<rsc_order id='x' first='a' then='b'/><rsc_location id='l' rsc='b' node='n1' score='9'/>"
+            .to_string()
+            + &ban("n2");
+    let with = |history| cib(&resources, &constraints, [history, ""]);
     let mut dc = Dc::new(Options::default());
     dc.run(&with("a:start:0 b:start:0"), 5);
 
@@ -486,4 +489,58 @@ fn the_services_of_a_guest_node_are_down_with_its_virtual_machine() {
     ];
     outages.update(&running, &events, 10_000);
     assert_eq!(outages.of("a").map(|it| it.time.length_ms()).collect::<Vec<_>>(), [8_000]);
+}
+
+#[test]
+fn an_address_is_down_while_the_instance_on_its_node_is() {
+    let resources = format!("<clone id='c'>{}</clone>{}", primitive("b", ""), primitive("a", ""));
+    let colocation = "<rsc_colocation id='x' rsc='a' with-rsc='c' score='INFINITY'/>";
+    let assess = |first| {
+        let document = xml::Document::parse(&cib(&resources, colocation, [first, "b:start:0"])).unwrap();
+        let schedule = scheduler::schedule(document, &scheduler::Settings::default()).unwrap();
+        let mut health = Health::of(&schedule, &Facts::default());
+        health.primitives.get_mut("a").unwrap().place.address = Some("192.0.2.1".into());
+        health.relations = crate::Relations::of(&schedule, &health.primitives);
+        health
+    };
+
+    let running = assess("a:start:0 b:start:0");
+    let mut outages = Outages::default();
+    outages.update(&running, &[], 0);
+    outages.update(
+        &running,
+        &[operation("b", "monitor", "n2", Some("dead")), operation("b", "start", "n2", None)],
+        0,
+    );
+    assert_eq!(outages.all().count(), 0);
+
+    outages.update(&assess("a:start:0"), &[operation("b", "monitor", "n1", Some("dead"))], 1_000);
+    outages.update(&running, &[Entry { at_ms: 4_000, ..operation("b", "start", "n1", None) }], 5_000);
+    assert_eq!(outages.of("a").map(|it| it.time.length_ms()).collect::<Vec<_>>(), [4_000]);
+}
+
+#[test]
+fn the_loss_of_a_node_does_not_resolve_its_earlier_fault() {
+    let full =
+        crate::Problem::new(crate::Level::Degraded, crate::Reason::DiskFull { path: "/run".into() }).on("n2");
+    let mut dc = Dc::new(Options::default());
+    dc.note(Entry::new(0, Event::Host { node: "n2".into(), faults: vec![full] }));
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Warning]);
+
+    dc.note(loss());
+    assert_eq!(dc.run(&pair(ALONE), 10), [Warning]);
+
+    dc.note(Entry::new(0, Event::Host { node: "n2".into(), faults: Vec::new() }));
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Info, Info]);
+}
+
+#[test]
+fn the_downtime_on_a_lost_remote_node_is_a_lower_limit() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&pair(["", "a:start:0"]), 1);
+    dc.note(operation("n2", "monitor", "n1", Some("no answer")));
+    dc.note(loss_of_holder());
+    dc.note(operation("a", "start", "n1", None));
+    dc.run(&pair(HEALTHY), 10);
+    assert!(dc.last_news().starts_with("a runs on n1 after at least"), "{}", dc.last_news());
 }
