@@ -395,6 +395,9 @@ impl Keeper {
             let is_full = all.len() >= OUTAGES_MAX;
             match all.iter_mut().rfind(|it| it.resource == outage.resource) {
                 Some(last) if last.is_ongoing() => {
+                    if last.from_node == outage.from_node {
+                        last.time.from_ms = last.time.from_ms.min(outage.time.from_ms);
+                    }
                     last.time.to_ms = outage.time.to_ms.max(last.time.from_ms);
                     last.to_node.clone_from(&outage.to_node);
                     last.is_unobserved = outage.is_unobserved;

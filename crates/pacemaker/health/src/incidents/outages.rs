@@ -222,6 +222,7 @@ impl Outages {
                 {
                     if let (Some(id), Some(node)) = (&check.resource, &check.node) {
                         self.leave(health, id, node, began_ms(check, at_ms));
+                        self.backdate(id, node, began_ms(check, at_ms));
                     }
                 }
             }
@@ -310,6 +311,14 @@ impl Outages {
         // The services of a guest node end with their virtual machine, without a stop of their own.
         if let Some(guest) = health.relations.guest_node_of(id) {
             self.lose(health, guest, at_ms);
+        }
+    }
+
+    /// A monitor may report a failure while a check is still counting its failed attempts.
+    fn backdate(&mut self, id: &str, node: &str, at_ms: i64) {
+        let Some(service) = self.services.get_mut(id) else { return };
+        if let Some(outage) = service.outage.as_mut().filter(|it| it.from_node == node) {
+            outage.time.from_ms = outage.time.from_ms.min(at_ms.max(service.up_since_ms));
         }
     }
 
