@@ -5,7 +5,7 @@ use super::*;
 
 const ONLINE: &str = "in_ccm='true' crmd='online' join='member' expected='member'";
 const OFFLINE: &str = "in_ccm='false' crmd='offline' join='down' expected='down'";
-const DISABLED: &str =
+pub(crate) const DISABLED: &str =
     "<meta_attributes id='m'><nvpair id='t' name='target-role' value='Stopped'/></meta_attributes>";
 const AGENT: &str = "class='ocf' provider='pacemaker' type='Stateful'";
 

@@ -170,15 +170,13 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
             if incident.outages.is_empty() && (had_no_quorum || !incident.unobserved.is_empty()) => {}
         State::Resolved if incident.outages.is_empty() => parts.push("no se observó inactividad".into()),
         State::Resolved => {
-            let title = format!("recuperación en {} como máximo", duration(incident.downtime_ms(now_ms)));
+            let title = format!("recuperación en {} como máximo", duration(incident.recovery_ms(now_ms)));
             parts.extend(named(&title, &|one| incident.recovery(one).is_some_and(|it| it != Bound::AtLeast)));
             parts
                 .extend(named("de nuevo en servicio", &|one| incident.recovery(one) == Some(Bound::AtLeast)));
             parts.extend(named("aún en ejecución", &|one| one.is_unobserved && one.to_node.is_some()));
             parts.extend(named("inactividad desconocida", &|one| one.is_unobserved && one.to_node.is_none()));
-            parts.extend(named("deshabilitados o eliminados", &|one| {
-                one.to_node.is_none() && !one.is_unobserved
-            }));
+            parts.extend(named("detenidos a propósito", &|one| one.to_node.is_none() && !one.is_unobserved));
         }
     }
     if incident.state == State::Resolved && !incident.absent_nodes.is_empty() {

@@ -209,7 +209,7 @@ fn impact(l: Language, outage: &Outage, bound: Bound, now_ms: i64) -> Markup {
         span {
             @if outage.is_unobserved { (l.say("Downtime unknown", "Inactividad desconocida")) }
             @else if outage.is_ongoing() { (loss) (l.say(" so far", " hasta ahora")) }
-            @else if outage.to_node.is_none() { (loss) (l.say(", then disabled or deleted", "; después se deshabilitó o eliminó")) }
+            @else if outage.to_node.is_none() { (loss) (l.say(", then stopped on purpose", "; después se detuvo a propósito")) }
             @else { (loss) }
         }
     }

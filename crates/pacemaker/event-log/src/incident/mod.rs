@@ -347,6 +347,14 @@ impl Incident {
         self.downtimes_ms(now_ms).into_values().max().unwrap_or(0)
     }
 
+    /// The longest downtime of a resource that was seen to recover.
+    #[must_use]
+    pub fn recovery_ms(&self, now_ms: i64) -> u64 {
+        let totals_ms = self.downtimes_ms(now_ms);
+        let recovered = self.outages.iter().filter(|it| self.recovery(it).is_some());
+        recovered.filter_map(|it| totals_ms.get(it.resource.as_str())).copied().max().unwrap_or(0)
+    }
+
     fn downtimes_ms(&self, now_ms: i64) -> BTreeMap<&str, u64> {
         let mut totals_ms: BTreeMap<&str, u64> = BTreeMap::new();
         for outage in &self.outages {

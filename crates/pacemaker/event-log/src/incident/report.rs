@@ -1,5 +1,6 @@
 //! Incidents as English text and as JSON.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -197,7 +198,7 @@ impl Incident {
             )
         };
 
-        let mut sets: BTreeMap<_, Vec<String>> = BTreeMap::new();
+        let mut sets: BTreeMap<_, (u64, Vec<String>)> = BTreeMap::new();
         for (id, place) in &self.places {
             let nodes = place.nodes.join(", ");
             let fate = match self.outages.iter().rfind(|it| it.resource == *id) {
@@ -205,6 +206,9 @@ impl Incident {
                     (0, "has", "have", "no promoted instance".into())
                 }
                 Some(it) if it.is_ongoing() => (0, "is", "are", "unavailable".into()),
+                Some(it) if nodes.is_empty() && it.to_node.is_none() && !it.is_unobserved => {
+                    (1, "was", "were", format!("stopped on purpose after {} of downtime", downtime(id)))
+                }
                 _ if nodes.is_empty() => (1, "is", "are", "not in service".into()),
                 Some(it) if it.is_unobserved && it.to_node.is_none() => {
                     (2, "runs", "run", format!("on {nodes} after an unknown downtime"))
@@ -216,11 +220,16 @@ impl Incident {
             };
             let name =
                 place.address.as_ref().map_or_else(|| id.clone(), |address| format!("{id} ({address})"));
-            sets.entry(fate).or_default().push(name);
+            let (longest_ms, names) = sets.entry(fate).or_default();
+            *longest_ms = totals_ms.get(id.as_str()).copied().unwrap_or(0).max(*longest_ms);
+            names.push(name);
         }
 
+        let mut sets = Vec::from_iter(sets);
+        sets.sort_by_key(|((rank, ..), (longest_ms, _))| (*rank, Reverse(*longest_ms)));
+
         let mut sentences = Vec::new();
-        for ((_, singular, plural, rest), names) in sets.into_iter().take(NAMED_MAX) {
+        for ((_, singular, plural, rest), (_, names)) in sets.into_iter().take(NAMED_MAX) {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
             sentences.push(format!("{} {rest}", subject(&names, singular, plural)));
         }
@@ -278,7 +287,7 @@ impl Incident {
                 if self.outages.is_empty() && (self.had_no_quorum() || !self.unobserved.is_empty()) => {}
             State::Resolved if self.outages.is_empty() => parts.push("no downtime was observed".into()),
             State::Resolved => {
-                let within = format!("recovered within {}", duration(self.downtime_ms(now_ms)));
+                let within = format!("recovered within {}", duration(self.recovery_ms(now_ms)));
                 parts.extend(self.sentence(
                     |it| self.recovery(it).is_some_and(|bound| bound != Bound::AtLeast),
                     "was",
@@ -307,7 +316,7 @@ impl Incident {
                     |it| it.to_node.is_none() && !it.is_unobserved,
                     "was",
                     "were",
-                    "disabled or deleted",
+                    "stopped on purpose",
                 ));
             }
         }
@@ -476,7 +485,7 @@ fn impact(outage: &Outage, bound: Bound, now_ms: i64) -> String {
         _ if outage.is_unobserved => "downtime unknown".to_string(),
         _ if outage.is_ongoing() => format!("{missing} for {time} so far"),
         Some(node) => format!("{missing} for {time}, then {back} on {node}"),
-        None => format!("{missing} for {time}, then disabled or deleted"),
+        None => format!("{missing} for {time}, then stopped on purpose"),
     };
     if from_node.is_empty() {
         format!("{resource}: {course}")

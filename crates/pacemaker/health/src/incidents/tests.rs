@@ -2,7 +2,7 @@ use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
 
 use super::*;
-use crate::tests::{ban, cib, health, loss, primitive, with_attribute, with_property};
+use crate::tests::{DISABLED, ban, cib, health, loss, primitive, with_attribute, with_property};
 
 const HEALTHY: [&str; 2] = ["a:start:0", ""];
 const ALONE: [&str; 2] = ["a:start:0", "offline"];
@@ -429,7 +429,10 @@ fn a_dependent_that_a_later_transition_restarts_has_its_own_downtime() {
     assert_eq!(dc.run(&with("a:start:0 b:start:0"), 10), [Info]);
 
     let news = dc.last_news();
-    assert!(news.contains("a runs on n1 after 32 s") && news.contains("b runs on n1 after 12 s"), "{news}");
+    assert!(
+        news.starts_with("a runs on n1 after 32 s") && news.contains("b runs on n1 after 12 s"),
+        "{news}"
+    );
 }
 
 #[test]
@@ -543,4 +546,26 @@ fn the_downtime_on_a_lost_remote_node_is_a_lower_limit() {
     dc.note(operation("a", "start", "n1", None));
     dc.run(&pair(HEALTHY), 10);
     assert!(dc.last_news().starts_with("a runs on n1 after at least"), "{}", dc.last_news());
+}
+
+#[test]
+fn a_service_that_is_given_up_does_not_lengthen_the_recovery_of_another() {
+    let group = |meta, history| {
+        let members = primitive("a", "") + &primitive("b", meta);
+        cib(&format!("<group id='g'>{members}</group>"), "", [history, ""])
+    };
+    let mut dc = Dc::new(Options::default());
+    dc.run(&group("", "a:start:0 b:start:0"), 5);
+
+    dc.note(operation("b", "monitor", "n1", Some("dead")));
+    dc.note(operation("a", "stop", "n1", None));
+    dc.run(&group("", ""), 12);
+    dc.run(&group("", "a:start:0"), 20);
+    assert_eq!(dc.run(&group(DISABLED, "a:start:0"), 10), [Info]);
+
+    assert_eq!(
+        dc.sent[1].row.incident.outcome(dc.now.wall_ms),
+        "a was recovered within 12 s; b was stopped on purpose"
+    );
+    assert!(dc.last_news().starts_with("b was stopped on purpose after 32 s"), "{}", dc.last_news());
 }
