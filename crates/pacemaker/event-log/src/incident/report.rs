@@ -161,7 +161,7 @@ impl Incident {
             _ => it.to_string(),
         }));
         parts.extend(self.remarks_on_nodes());
-        if self.outages.is_empty() {
+        if self.outages.iter().all(|it| self.bound(&it.resource) == Bound::AtLeast) {
             parts.extend(self.unknown_time(now_ms));
         }
         parts.dedup();

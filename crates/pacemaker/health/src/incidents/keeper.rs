@@ -412,6 +412,14 @@ impl Keeper {
             }
         }
 
+        // The periods of several services would overlap, and one is enough to qualify the downtime.
+        for (id, period) in self.outages.failed_unmonitored() {
+            let is_later = row.incident.unobserved.iter().all(|it| it.to_ms <= period.from_ms);
+            if is_later && row.claims.contains(&outage_claim(id)) {
+                row.incident.unobserved.push(*period);
+            }
+        }
+
         // Another partition has recorded an outage that this one never had.
         for outage in row.incident.outages.iter_mut().filter(|it| it.is_ongoing() && health.has_quorum()) {
             if self.outages.of(&outage.resource).next().is_none() {

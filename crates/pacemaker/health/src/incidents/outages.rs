@@ -13,6 +13,8 @@ use crate::{Health, Level, Origin, Problem, Reason};
 
 /// The first failed attempt of a check is dated by its node's clock, and is not believed if it is older than this.
 const CHECK_AGE_MAX_MS: i64 = 120_000;
+/// A monitor that begins within this time after maintenance is taken for the first one.
+const FIRST_MONITOR_MS: i64 = 5_000;
 /// The most services whose state is sent to the other nodes.
 const SHARED_MAX: usize = 1_000;
 
@@ -40,6 +42,9 @@ struct Service {
     evidence: Evidence,
     /// This address is still in place, but the instance of that clone on its node has failed.
     awaits: Option<String>,
+    /// Its last period of maintenance.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    maintenance: Option<Interval>,
 }
 
 /// What a keeper passes on to its successor.
@@ -51,6 +56,8 @@ pub(super) struct Outages {
     services: BTreeMap<String, Service>,
     /// Those that have ended since the previous health.
     ended: Vec<Outage>,
+    /// The services that have just been found failed after maintenance, with the time for which they were not monitored.
+    failed_unmonitored: Vec<(String, Interval)>,
     /// When the checkpoint arrived. It includes the earlier events.
     restored_ms: Option<i64>,
 }
@@ -97,10 +104,20 @@ impl Outages {
         self.all().filter(|it| it.is_ongoing() || (it.to_node.is_some() && !it.is_unobserved))
     }
 
+    pub fn failed_unmonitored(&self) -> &[(String, Interval)] {
+        &self.failed_unmonitored
+    }
+
     pub fn shift(&mut self, by_ms: i64) {
         self.restored_ms = self.restored_ms.map(|ms| ms.saturating_add(by_ms));
         for service in self.services.values_mut() {
             service.up_since_ms = service.up_since_ms.saturating_add(by_ms);
+            if let Some(period) = &mut service.maintenance {
+                period.from_ms = period.from_ms.saturating_add(by_ms);
+                if period.to_ms != OPEN {
+                    period.to_ms = period.to_ms.saturating_add(by_ms);
+                }
+            }
             if let Some(outage) = &mut service.outage {
                 outage.time.from_ms = outage.time.from_ms.saturating_add(by_ms);
             }
@@ -109,6 +126,7 @@ impl Outages {
 
     pub fn update(&mut self, health: &Health, events: &[Entry], now_ms: i64) {
         self.ended.clear();
+        self.failed_unmonitored.clear();
         for (id, _) in health.primitives.iter().filter(|(_, it)| it.is_service) {
             self.services.entry(id.clone()).or_default();
         }
@@ -133,6 +151,13 @@ impl Outages {
         let nodes = health.primitives.get(id).map(|it| it.place.nodes.clone()).unwrap_or_default();
         let Some(service) = self.services.get_mut(id) else { return };
         let before = std::mem::replace(&mut service.nodes, nodes.clone());
+
+        let is_unmonitored = trouble.is_some_and(|it| it.reason == Reason::Unmonitored);
+        match service.maintenance.as_mut().filter(|it| it.to_ms == OPEN) {
+            Some(period) if !is_unmonitored => period.to_ms = now_ms,
+            None if is_unmonitored => service.maintenance = Some(Interval { from_ms: now_ms, to_ms: OPEN }),
+            _ => {}
+        }
 
         service.awaits.take_if(|clone| !nodes.iter().any(|node| lacks_instance(health, clone, node)));
         if service.awaits.is_some() {
@@ -189,6 +214,10 @@ impl Outages {
                     }
                 }
 
+                if operation == "monitor" && failure.is_some() {
+                    self.note_failed_monitor(id, at_ms.saturating_sub_unsigned(*took_ms));
+                }
+
                 match (operation.as_str(), failure) {
                     ("stop" | "demote", _) => {
                         self.leave(health, id, node, at_ms.saturating_sub_unsigned(*took_ms))
@@ -227,6 +256,14 @@ impl Outages {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// If the first monitor after maintenance fails, the service may have been down for all of that time.
+    fn note_failed_monitor(&mut self, id: &str, began_ms: i64) {
+        let Some(period) = self.services.get_mut(id).and_then(|it| it.maintenance.take()) else { return };
+        if (period.from_ms..period.to_ms.saturating_add(FIRST_MONITOR_MS)).contains(&began_ms) {
+            self.failed_unmonitored.push((id.into(), Interval { to_ms: began_ms, ..period }));
         }
     }
 

@@ -569,3 +569,20 @@ fn a_service_that_is_given_up_does_not_lengthen_the_recovery_of_another() {
     );
     assert!(dc.last_news().starts_with("b was stopped on purpose after 32 s"), "{}", dc.last_news());
 }
+
+#[test]
+fn a_service_that_is_found_dead_after_maintenance_may_have_been_down_all_along() {
+    for (monitored_s, is_unknown) in [(0, true), (30, false)] {
+        let mut dc = Dc::new(Options::default());
+        dc.run(&with_property(&pair(HEALTHY), "maintenance-mode", "true"), 40);
+        dc.run(&pair(HEALTHY), monitored_s);
+
+        dc.note(operation("a", "monitor", "n1", Some("dead")));
+        dc.note(operation("a", "start", "n1", None));
+        assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+
+        let news = dc.last_news();
+        assert_eq!(news.contains("after at least"), is_unknown, "{news}");
+        assert_eq!(news.contains("unknown for 40 s"), is_unknown, "{news}");
+    }
+}
