@@ -58,6 +58,8 @@ pub struct Facts {
     /// What each node has reported about its disks and links.
     hosts: BTreeMap<String, Vec<Problem>>,
     failures: BTreeMap<String, Series>,
+    /// Why the last start of a promotable resource has failed, by resource and node.
+    failed_starts: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 impl Facts {
@@ -91,6 +93,19 @@ impl Facts {
             Event::Operation { resource, operation, failure: Some(_), .. } if operation == "monitor" => {
                 self.count_failure(primitive_id(resource), entry.at_ms);
             }
+            Event::Operation { resource, operation, node, failure: Some(reason), .. }
+                if operation == "start" =>
+            {
+                let nodes = self.failed_starts.entry(primitive_id(resource).into()).or_default();
+                nodes.insert(node.clone(), reason.clone());
+            }
+            Event::Operation { resource, operation, node, .. }
+                if operation == "start" || operation == "promote" =>
+            {
+                if let Some(nodes) = self.failed_starts.get_mut(primitive_id(resource)) {
+                    nodes.remove(node);
+                }
+            }
             Event::Decided(decision) if matches!(decision.occasion, Occasion::Attribute { .. }) => {
                 let down =
                     decision.problems.iter().filter(|it| it.is_failed_check() && it.level == Level::Down);
@@ -117,6 +132,10 @@ impl Facts {
     pub(crate) fn forget_recovered(&mut self, health: &Health) {
         self.stranded.retain(|id, _| {
             health.is_unsettled(id) && health.primitives.get(id).is_some_and(|it| it.place.nodes.is_empty())
+        });
+
+        self.failed_starts.retain(|id, nodes| {
+            !nodes.is_empty() && health.primitives.get(id).is_some_and(|it| it.is_promotable)
         });
 
         // After a cleanup has ended the flapping, the count starts anew.
@@ -150,6 +169,10 @@ impl Facts {
 
     pub(crate) fn failed_fencing(&self, node: &str) -> Option<String> {
         self.failed_fencing.get(node).cloned()
+    }
+
+    pub(crate) fn failed_start(&self, resource: &str, node: &str) -> Option<&String> {
+        self.failed_starts.get(resource)?.get(node)
     }
 
     pub(crate) fn of_host(&self, node: &str) -> &[Problem] {

@@ -157,6 +157,24 @@ impl Service<'_> {
             || (accepted::has_key(cib, "left-over", &names) && !trials::left_overs(cib, &names).is_empty())
     }
 
+    /// Names the replicas that their agent has not made eligible for promotion.
+    fn barred_replicas(&self) -> Option<String> {
+        let attribute = format!("{}{}", trials::PROMOTION_SCORE, self.id);
+        let is_eligible = |node: &NodeIdx| {
+            self.state.node_state(*node).attribute(&attribute).is_some_and(|score| !score.starts_with('-'))
+        };
+        // If the primary has no such score either, the promotion depends on something else.
+        if !self.promoted().iter().any(is_eligible) {
+            return None;
+        }
+
+        let barred = self.working().into_iter().filter(|node| !is_eligible(node));
+        let mut names: Vec<&str> = barred.map(|node| self.state.node_name(node)).collect();
+        names.sort_unstable();
+        (!names.is_empty())
+            .then(|| format!("the promotion score is negative or missing on {}", names.join(", ")))
+    }
+
     fn has_failed(&self) -> bool {
         self.instances.iter().any(|instance| self.state.resource_state(*instance).failed)
     }
@@ -291,6 +309,14 @@ impl<'a, 't> Assessment<'a, 't> {
         }
 
         let node = self.state.node_name(failure.node);
+
+        // A former primary that cannot start is demoted again. That fails too, and replaces the cause in the CIB.
+        if record.task() == Some(Task::Demote)
+            && let Some(text) = self.facts.failed_start(service.id, node)
+        {
+            return Problem { detail: Some(format!("start failed on {node}: {text}")), ..problem.on(node) };
+        }
+
         let task = record.task().map(String::from).unwrap_or_default();
         let text = record.exit_reason().or(record.exit().map(|exit| exit.text())).unwrap_or("error");
         Problem { detail: Some(format!("{task} failed on {node}: {text}")), ..problem.on(node) }
@@ -482,7 +508,8 @@ impl<'a, 't> Assessment<'a, 't> {
                 probe.exit_reason().unwrap_or(probe.exit()?.text())
             ))
         });
-        Problem { detail, ..problem }
+        let is_failover = problem.reason == Reason::NoFailover;
+        Problem { detail: detail.or_else(|| service.barred_replicas().filter(|_| is_failover)), ..problem }
     }
 
     fn ignored_failure(&self, service: &Service<'_>) -> Option<Problem> {

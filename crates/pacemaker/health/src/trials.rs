@@ -19,7 +19,7 @@ const SIZE_MAX: usize = 4_000;
 const LEFT_OVER: [&str; 5] =
     ["cli-prefer-", "cli-ban-", "cli-standby-", "pcs-relocate-", "drbd-fence-by-handler"];
 const FAILURE_ATTRIBUTES: [&str; 3] = ["fail-count-", "last-failure-", "#health"];
-const PROMOTION_SCORE: &str = "master-";
+pub(crate) const PROMOTION_SCORE: &str = "master-";
 
 /// What a trial assumes to be gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -586,3 +586,18 @@ fn a_service_that_is_found_dead_after_maintenance_may_have_been_down_all_along()
         assert_eq!(news.contains("unknown for 40 s"), is_unknown, "{news}");
     }
 }
+
+#[test]
+fn a_replica_that_cannot_take_over_is_reported_with_the_cause() {
+    let promotable =
+        "<meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/></meta_attributes>";
+    let clone = format!("<clone id='c'>{promotable}{}</clone>", primitive("a", ""));
+    let summary = |replica, log: &[Entry]| {
+        health(&with_attribute(&cib(&clone, "", ["a:promote:0", replica]), "master-a", "10"), log).summary()
+    };
+
+    let log = [operation("a", "start", "n2", Some("corrupt")), operation("a", "start", "n2", None)];
+    assert!(summary("a:demote:7", &log[..1]).contains("start failed on n2: corrupt"));
+    assert!(summary("a:demote:7", &log).contains("demote failed on n2"));
+    assert!(summary("a:start:0", &[]).contains("promotion score is negative or missing on n2"));
+}
