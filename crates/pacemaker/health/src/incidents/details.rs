@@ -130,6 +130,7 @@ impl Details {
             trigger => *trigger == Trigger::Unknown && row.incident.unavailable().next().is_some(),
         };
         let last = self.unused.iter().rev().find_map(|entry| match &entry.event {
+            Event::Decided(decision) if is_continuation(decision) => None,
             Event::Decided(decision) if is_action && acts_on(row, decision) => Some(decision.epochs),
             _ => None,
         });
@@ -151,6 +152,12 @@ impl Details {
         }
         author.map(|(user, node)| Trigger::ConfigurationChanged { user, node, changes: all })
     }
+}
+
+/// Whether a decision may be the second half of a restart or move, which was scheduled again after the stops.
+fn is_continuation(decision: &Decision) -> bool {
+    decision.epochs.is_none()
+        && decision.actions.iter().all(|it| matches!(it.verb, Verb::Start | Verb::Promote))
 }
 
 pub(super) fn acts_on(row: &Row, decision: &Decision) -> bool {

@@ -601,3 +601,24 @@ fn a_replica_that_cannot_take_over_is_reported_with_the_cause() {
     assert!(summary("a:demote:7", &log).contains("demote failed on n2"));
     assert!(summary("a:start:0", &[]).contains("promotion score is negative or missing on n2"));
 }
+
+#[test]
+fn a_failed_restart_names_its_change_although_the_start_was_scheduled_again() {
+    let decision = |verb, epochs: Option<[u64; 2]>| {
+        serde_json::json!({
+            "at_ms": 0, "event": "decided", "occasion": {"kind": "routine"}, "epochs": epochs,
+            "actions": [{"verb": verb, "subject": "a"}],
+        })
+    };
+    let change = serde_json::json!({
+        "at_ms": 0, "event": "changed", "id": "7", "user": "root", "client": "pcs", "node": "n1", "changes": ["a: port=x"],
+    });
+
+    let mut dc = Dc::new(Options::default());
+    for entry in [change, decision("restart", Some([7, 7])), decision("start", None)] {
+        dc.note(serde_json::from_value(entry).unwrap());
+    }
+    dc.note(operation("a", "start", "n1", Some("bad port")));
+    dc.run(&down(), 10);
+    assert!(dc.sent[0].row.incident.change.as_ref().unwrap().to_string().contains("port=x"));
+}
