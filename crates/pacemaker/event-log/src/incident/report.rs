@@ -136,6 +136,15 @@ impl Incident {
     #[must_use]
     pub fn news(&self, now_ms: i64) -> String {
         let is_blocked = self.waits.iter().any(|wait| matches!(wait, Wait::Quorum | Wait::Fencing { .. }));
+        let names: Vec<&str> = self.places.keys().map(String::as_str).collect();
+        let is_stopped_here = !names.is_empty() && self.places.values().all(|it| it.nodes.is_empty());
+        if is_stopped_here && self.waits.contains(&Wait::Quorum) {
+            return format!(
+                "{}; {} not in service in this partition",
+                self.headline(now_ms),
+                subject(&names, "is", "are")
+            );
+        }
         if is_blocked || self.places.is_empty() {
             return self.headline(now_ms);
         }

@@ -329,6 +329,7 @@ fn the_time_without_quorum_is_downtime_unless_the_service_is_found_running() {
         dc.note(loss_of_holder());
         dc.note(Entry::new(0, Event::Quorum { has: false }));
         dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 40);
+        assert!(dc.last_news().ends_with("a is not in service in this partition"), "{}", dc.last_news());
 
         dc.hand_over();
         if is_started {
