@@ -16,7 +16,7 @@ use fencer::lint::{self, Fix};
 use scheduler::config::Resource;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
-pub use attempts::observed;
+pub use attempts::{observed, unrepaired};
 pub use verdict::{Gap, Means, Notice, PendingFencing, Progress, Protection, Verdict};
 use xml::Element;
 

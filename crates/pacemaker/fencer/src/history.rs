@@ -17,6 +17,17 @@ use crate::request::Sender;
 const MAX_KEPT: usize = 500;
 
 impl Fencer {
+    /// The history as a client receives it.
+    #[must_use]
+    pub fn whole_history(&self) -> Document {
+        self.history(None, |_| true)
+    }
+
+    #[must_use]
+    pub fn history_len(&self) -> usize {
+        self.operations.len()
+    }
+
     /// Answers a client that reads or clears the history. The peers always clear too, or they would return the entries.
     pub(crate) fn serve_history(&mut self, client: &Sender, request: Element<'_>) {
         let bits = call_options(request);

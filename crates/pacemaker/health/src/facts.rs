@@ -47,6 +47,8 @@ pub struct Facts {
     pub votes: Option<Votes>,
     /// Why a node could not be fenced with the present devices.
     pub fencing_gap: Option<String>,
+    /// How the devices have failed to fence a node that is online, unless they are known to have been repaired.
+    pub unrepaired_fencing: Option<String>,
     /// Why the facts are missing.
     #[serde(skip)]
     pub error: Option<String>,

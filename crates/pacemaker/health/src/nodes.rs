@@ -8,11 +8,9 @@ use crate::{Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lac
 
 pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
     let mut found = Vec::from_iter(quorum(state, facts));
-    if facts.fencing_gap.is_some() && state.config.options.fencing_enabled {
-        found.push(Problem {
-            detail: facts.fencing_gap.clone(),
-            ..Problem::new(Level::Degraded, Reason::Unfenceable)
-        });
+    let gap = facts.fencing_gap.as_ref().or(facts.unrepaired_fencing.as_ref());
+    if gap.is_some() && state.config.options.fencing_enabled {
+        found.push(Problem { detail: gap.cloned(), ..Problem::new(Level::Degraded, Reason::Unfenceable) });
     }
     if facts.error.is_some() {
         let unreadable = Problem::new(Level::Unknown, Reason::Unreadable);

@@ -239,3 +239,13 @@ fn a_pair_needs_the_vote_of_its_quorum_device() {
         assert_eq!(Health::of(&schedule, &facts).level, level);
     }
 }
+
+#[test]
+fn a_device_that_has_failed_to_fence_degrades_the_cluster() {
+    let fenced = cib("", "", ["", ""]).replace("value='false'", "value='true'");
+    let schedule =
+        scheduler::schedule(Document::parse(&fenced).unwrap(), &scheduler::Settings::default()).unwrap();
+    let mut facts = Facts::default();
+    facts.unrepaired_fencing = Some("jammed".into());
+    assert_eq!(Health::of(&schedule, &facts).summary(), "degraded: fencing would fail (jammed)");
+}

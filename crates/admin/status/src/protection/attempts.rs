@@ -37,6 +37,22 @@ pub fn observed(cluster: &ClusterState, fencing: &Known) -> Option<Protection> {
     Some(configured)
 }
 
+/// Describes devices that are [failing](observed) for a node which is online, so that its loss would block the recovery.
+pub fn unrepaired(cluster: &ClusterState, fencing: &Known) -> Option<String> {
+    let Verdict::Failing { devices, node, exit_reason } = observed(cluster, fencing)?.verdict else {
+        return None;
+    };
+    if !cluster.node_state(cluster.config.node_named(&node)?).is_online_and_clean() {
+        return None;
+    }
+
+    let devices = devices.join(", ");
+    let reason = exit_reason.as_deref().unwrap_or("no reason given");
+    Some(format!(
+        "{devices} could not fence {node}: {reason}; after fixing it: pcs stonith history cleanup {node}"
+    ))
+}
+
 fn has_started_since(cluster: &ClusterState, device: &str, since_s: i64) -> bool {
     let histories = status::nodes(&cluster.config.cib).filter_map(|node| node.history(device));
     histories.flat_map(|history| history.records()).any(|record| {

@@ -304,14 +304,18 @@ fn confirming_is_not_suggested_for_a_node_that_may_be_running() {
 
 #[test]
 fn a_device_is_failing_until_it_has_fenced_the_node() {
-    let cluster = cluster("", &device("a", &[], ""), "", "");
+    let online =
+        "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'/>";
+    let cluster = cluster("", &device("a", &[], ""), "", online);
     let is_failing = |later: &str| {
         let history = format!(
             "<h><op st_target='n2' st_state='4' st_date='900' op-status='0' exit-reason='wrong password'/>\
              <op st_target='n2' st_date='950' {later}/></h>"
         );
         let known = Some(Ok(FenceHistory::read(&Document::parse(&history).unwrap())));
-        matches!(observed(&cluster, &known).unwrap().verdict, Verdict::Failing { .. })
+        let is_failing = matches!(observed(&cluster, &known).unwrap().verdict, Verdict::Failing { .. });
+        assert_eq!(unrepaired(&cluster, &known).is_some(), is_failing);
+        is_failing
     };
     let later = ["st_state='1'", "st_state='2' st_delegate='a human'", "st_state='2' st_delegate='n1'"];
     assert_eq!(later.map(is_failing), [true, true, false]);

@@ -210,6 +210,10 @@ impl Pacemaker {
         &self.shared.cib
     }
 
+    pub fn fencer(&self) -> &fencer::Fencer {
+        self.fences.fencer()
+    }
+
     pub fn controller(&self) -> &Controller {
         &self.shared.controller
     }

@@ -70,6 +70,10 @@ impl Fences {
         }
     }
 
+    pub fn fencer(&self) -> &fencer::Fencer {
+        &self.service.core
+    }
+
     pub fn poll_timeout(&self) -> Option<u64> {
         [self.service.core.poll_timeout(), self.orders.poll_timeout(), self.probes.poll_timeout()]
             .into_iter()

@@ -31,6 +31,7 @@ pub struct HealthWatch {
     partition: Partition,
     epochs: Option<cib::Epochs>,
     version: Option<cib::Version>,
+    history_len: usize,
     changes: Option<Changes>,
 }
 
@@ -43,6 +44,7 @@ impl HealthWatch {
             partition: Partition::default(),
             epochs: None,
             version: None,
+            history_len: 0,
             changes: None,
         }
     }
@@ -98,6 +100,12 @@ impl HealthWatch {
             self.epochs = Some(cib.epochs());
         }
 
+        // A cleanup of the fencing history has no event and does not change the CIB.
+        let history_len = pacemaker.fencer().history_len();
+        if std::mem::replace(&mut self.history_len, history_len) != history_len {
+            self.note_change(now_ms);
+        }
+
         let version = cib::Version::of(cib.root_element());
         if self.version.replace(version) != Some(version)
             || self.demand.is_outdated.swap(false, Ordering::Relaxed)
@@ -107,7 +115,8 @@ impl HealthWatch {
         if self.poll_timeout().is_some_and(|due_ms| due_ms <= now_ms) {
             self.demand.not_before_ms.store(u64::MAX, Ordering::Relaxed);
             let members = self.partition.members.iter().cloned().collect();
-            if self.inbox.offer(Input::Cib { cib: Box::new(Document::clone(cib)), members }) {
+            let fencing = Box::new(pacemaker.fencer().whole_history());
+            if self.inbox.offer(Input::Cib { cib: Box::new(Document::clone(cib)), fencing, members }) {
                 self.changes = None;
             } else {
                 self.demand.not_before_ms.store(now_ms + POSTPONED_MAX_MS, Ordering::Relaxed);

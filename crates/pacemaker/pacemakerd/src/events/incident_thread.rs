@@ -43,6 +43,8 @@ pub enum Input {
     /// To be assessed. `members` are the nodes on which Pacemaker runs.
     Cib {
         cib: Box<Document>,
+        /// The fencing history.
+        fencing: Box<Document>,
         members: Vec<String>,
     },
     Update {
@@ -159,7 +161,7 @@ impl Worker {
                 self.files.set_acls(has_acls);
             }
             Some(Input::Secrets(mask)) => self.mask = Some(*mask),
-            Some(Input::Cib { cib, members }) => self.assess(now, *cib, &members),
+            Some(Input::Cib { cib, fencing, members }) => self.assess(now, *cib, &fencing, &members),
             Some(Input::Update { from, text }) => match serde_json::from_str(&text) {
                 Ok(update) => self.incidents.handle_update(now, &from, update),
                 Err(error) => {
@@ -227,10 +229,11 @@ impl Worker {
         }
     }
 
-    fn assess(&mut self, now: Now, cib: Document, members: &[String]) {
+    fn assess(&mut self, now: Now, cib: Document, fencing: &Document, members: &[String]) {
         let began_ms = sys::clock::monotonic_ms();
         // The scheduler's own thread reports an input on which it fails.
-        let health = catch_unwind(AssertUnwindSafe(|| health_of(cib, members, self.incidents.facts_mut())));
+        let health =
+            catch_unwind(AssertUnwindSafe(|| health_of(cib, fencing, members, self.incidents.facts_mut())));
 
         let ended_ms = sys::clock::monotonic_ms();
         let pause_ms = ((ended_ms - began_ms) * PAUSE_FACTOR).min(PAUSE_MAX_MS);
@@ -263,7 +266,7 @@ impl Worker {
 }
 
 /// `None` while the DC has not yet described the cluster in the CIB.
-fn health_of(cib: Document, members: &[String], facts: &mut Facts) -> Option<Health> {
+fn health_of(cib: Document, fencing: &Document, members: &[String], facts: &mut Facts) -> Option<Health> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
     let settings = scheduler::Settings { now_s: sys::clock::now_s(), zone, ..Default::default() };
     let mask = event_store::with_stored_secrets(Mask::of(&cib));
@@ -271,6 +274,10 @@ fn health_of(cib: Document, members: &[String], facts: &mut Facts) -> Option<Hea
         scheduler::schedule(cib, &settings).ok().filter(|it| health::is_reportable(&it.state, members))?;
 
     facts.fencing_gap = status::protection::fencing_gap(&schedule.state).map(|text| mask.apply(&text));
+    let history = Some(Ok(status::fencing::FenceHistory::read(fencing)));
+    facts.unrepaired_fencing =
+        status::protection::unrepaired(&schedule.state, &history).map(|text| mask.apply(&text));
+
     let mut health = Health::of(&schedule, facts);
     for detail in health.problems.iter_mut().filter_map(|problem| problem.detail.as_mut()) {
         *detail = mask.apply(detail);
