@@ -60,7 +60,7 @@ pub struct Primitive {
     pub place: Place,
     /// The top-level resource or virtual IP to which it belongs.
     pub owner: String,
-    /// It is neither a helper nor a fence device.
+    /// It is not a helper, a fence device or the connection to a remote node.
     pub is_service: bool,
     pub is_fence_device: bool,
     pub is_promotable: bool,

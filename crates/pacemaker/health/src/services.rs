@@ -267,6 +267,14 @@ impl<'a, 't> Assessment<'a, 't> {
         }
 
         let mut found = Vec::from_iter(service.duplicate().or_else(|| self.unavailability(service)));
+        // A missing remote node only costs redundancy. The services that it ran have problems of their own.
+        if self.state.resource(service.first()).is_connection {
+            for problem in
+                found.iter_mut().filter(|it| matches!(it.reason, Reason::NotRunning | Reason::Unconfirmed))
+            {
+                problem.level = Level::Degraded;
+            }
+        }
         if self.intent.excludes(service.first(), Role::Started) {
             return found;
         }
@@ -417,7 +425,9 @@ impl<'a, 't> Assessment<'a, 't> {
         Primitive {
             place: Place { nodes, address: address.flatten() },
             owner: self.checks.owners.get(service.id).cloned().unwrap_or_else(|| top.to_string()),
-            is_service: !resource.is_fence_device && !self.checks.helpers.contains(service.id),
+            is_service: !resource.is_fence_device
+                && !resource.is_connection
+                && !self.checks.helpers.contains(service.id),
             is_fence_device: resource.is_fence_device,
             is_promotable,
             is_changing: self.is_planned(service, if is_promotable { Role::Promoted } else { Role::Started }),

@@ -623,3 +623,15 @@ fn a_failed_restart_names_its_change_although_the_start_was_scheduled_again() {
     dc.run(&down(), 10);
     assert!(dc.sent[0].row.incident.change.as_ref().unwrap().to_string().contains("port=x"));
 }
+
+#[test]
+fn a_dead_remote_node_without_services_is_a_warning() {
+    let remote = |nodes| pair(nodes).replace("Stateful", "remote");
+    let dead = down().replace("Stateful", "remote");
+    assert_eq!(health(&dead, &[]).level, crate::Level::Degraded);
+
+    let mut dc = Dc::new(Options::default());
+    dc.run(&remote(HEALTHY), 1);
+    dc.note(operation("a", "monitor", "n1", Some("no answer")));
+    assert_eq!(dc.run(&dead, 20), [Warning]);
+}
