@@ -83,6 +83,7 @@ impl Health {
         services::assess(schedule, facts, trials, &mut health);
         nodes::assess(&schedule.state, facts, &mut health);
         health.relations = Relations::of(schedule, &health.primitives);
+        health.add_unserved_addresses();
 
         health.problems.sort_by_key(|it| {
             let blocks_recovery = matches!(it.reason, Reason::NoQuorum | Reason::NodeUnclean);
@@ -103,6 +104,37 @@ impl Health {
         };
         health.level = health.problems.iter().map(level).max().unwrap_or(Level::Ok);
         health
+    }
+
+    /// An address serves nobody while the failed clone instance on its node is being restarted.
+    fn add_unserved_addresses(&mut self) {
+        let runs_on =
+            |id: &str, node| self.primitives.get(id).is_some_and(|it| it.place.nodes.contains(node));
+        let mut found = BTreeMap::new();
+        for problem in self.problems.iter().filter(|it| matches!(it.reason, Reason::MissingInstances { .. }))
+        {
+            let (Some(clone), Some(node)) = (&problem.resource, &problem.node) else { continue };
+            if runs_on(clone, node) || !self.is_unsettled(clone) {
+                continue;
+            }
+
+            for address in self.relations.addresses_of(clone).filter(|it| runs_on(it, node)) {
+                let unserved = Problem {
+                    resource: Some(address.clone()),
+                    detail: Some(format!("{clone} has failed on {node}")),
+                    ..Problem::new(Level::Down, Reason::NotRunning).on(node)
+                };
+                found.insert(address.clone(), unserved);
+            }
+        }
+
+        for (address, problem) in found {
+            if let Some(primitive) = self.primitives.get(&address) {
+                self.services.insert(primitive.owner.clone(), Level::Down);
+            }
+            self.services.insert(address, Level::Down);
+            self.problems.push(problem);
+        }
     }
 
     /// Whether a service is down, unmonitored or still being recovered.

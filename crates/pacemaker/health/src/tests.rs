@@ -249,3 +249,17 @@ fn a_device_that_has_failed_to_fence_degrades_the_cluster() {
     facts.unrepaired_fencing = Some("jammed".into());
     assert_eq!(Health::of(&schedule, &facts).summary(), "degraded: fencing would fail (jammed)");
 }
+
+#[test]
+fn an_address_is_down_while_the_failed_instance_behind_it_restarts() {
+    let address = "id='a' class='ocf' provider='heartbeat' type='IPaddr2'";
+    let ip = "<instance_attributes id='i'><nvpair id='p' name='ip' value='192.0.2.1'/></instance_attributes>";
+    let resources = format!("<clone id='c'>{}</clone>{}", primitive("b", ""), primitive("a", ip));
+    let colocation = "<rsc_colocation id='x' rsc='a' with-rsc='c' score='INFINITY'/>";
+    let level = |nodes| {
+        of_service(&cib(&resources, colocation, nodes).replace(&format!("id='a' {AGENT}"), address)).0
+    };
+
+    assert_eq!(level(["a:start:0 b:monitor:1", "b:start:0"]), Level::Down);
+    assert!(level(["a:start:0 b:start:0", "b:monitor:1"]) <= Level::Degraded);
+}
