@@ -198,7 +198,9 @@ impl fmt::Display for Problem {
             Reason::RunsTwice { nodes } => {
                 write!(f, "{id} was found active on {} at the same time", nodes.join(" and "))
             }
-            Reason::MayRunTwice => write!(f, "{id} may be running on both {node} and a node that is cut off"),
+            Reason::MayRunTwice => {
+                write!(f, "{id} may be running on both {node} and a node that is cut off or hung")
+            }
             Reason::Unconfirmed => write!(f, "the state of {id} is unknown"),
             Reason::Unmonitored => write!(f, "{id} is in maintenance and is not monitored"),
             Reason::FailureIgnored => write!(f, "{id} has a failure that is configured to be ignored"),

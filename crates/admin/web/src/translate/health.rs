@@ -19,7 +19,9 @@ impl Translate for Problem {
             Reason::RunsTwice { nodes } => {
                 format!("{id} se encontró activo a la vez en {}", nodes.join(" y "))
             }
-            Reason::MayRunTwice => format!("{id} puede estar activo a la vez en {node} y en un nodo aislado"),
+            Reason::MayRunTwice => {
+                format!("{id} puede estar activo a la vez en {node} y en un nodo aislado o bloqueado")
+            }
             Reason::Unconfirmed => format!("se desconoce el estado de {id}"),
             Reason::Unmonitored => format!("{id} está en mantenimiento y no se supervisa"),
             Reason::FailureIgnored => format!("{id} tiene un fallo que se ignora por configuración"),
