@@ -316,9 +316,14 @@ impl Incident {
             }
             _ => false,
         };
-        // A check remains the same problem when the address leaves its node.
+        // A check remains the same problem when a warning becomes a failure, and when the address leaves its node.
         let is_cause = |it: &Problem| {
-            self.cause.as_ref().is_some_and(|cause| *cause == Problem { level: cause.level, ..it.clone() })
+            self.cause.as_ref().is_some_and(|cause| {
+                let is_same_kind =
+                    cause.reason == it.reason || (cause.is_failed_check() && it.is_failed_check());
+                is_same_kind
+                    && *cause == Problem { level: cause.level, reason: cause.reason.clone(), ..it.clone() }
+            })
         };
 
         let is_news = move |problem: &&Problem| match problem.reason {

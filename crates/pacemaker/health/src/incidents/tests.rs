@@ -635,3 +635,14 @@ fn a_dead_remote_node_without_services_is_a_warning() {
     dc.note(operation("a", "monitor", "n1", Some("no answer")));
     assert_eq!(dc.run(&dead, 20), [Warning]);
 }
+
+#[test]
+fn a_warning_that_has_become_a_failed_check_is_named_once() {
+    let check = |since_ms| {
+        crate::Problem::new(crate::Level::Degraded, crate::Reason::CheckFailed { since_ms }).on("n1")
+    };
+    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
+    incident.cause = Some(check(None));
+    incident.problems = vec![check(Some(5)), check(Some(5)).on("n2")];
+    assert_eq!(incident.further_problems().collect::<Vec<_>>(), [&incident.problems[1]]);
+}
