@@ -103,7 +103,7 @@ fn nginx_has_a_typo(o: &OnCall) {
     assert_says(o.messages(&id)[0]["text"].as_str().unwrap(), &details);
     o.c.everywhere("sed -i 1d /run/nginx.conf");
     o.configure("pcs resource disable web; pcs resource cleanup web");
-    o.until_resolved("nodo1", &id, &["web was disabled"]);
+    o.until_resolved("nodo1", &id, &["web was stopped on purpose"]);
 }
 
 fn primary_fails_and_promotion_is_banned(o: &OnCall) {
