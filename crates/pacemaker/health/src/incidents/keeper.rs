@@ -112,7 +112,7 @@ impl Keeper {
         let claimed: BTreeSet<Claim> = rows.iter().flat_map(|row| row.claims.clone()).collect();
         for row in rows.iter_mut().rev() {
             quorum::record_period(row, self.quorum_lost_ms, now_ms);
-            self.record_outages(row, health, &claimed);
+            self.record_outages(row, health, &findings, &claimed);
             let is_new = self.is_newest(row);
             self.details.explain(row, health, is_new);
             // The failure itself may belong to an older warning.
@@ -121,7 +121,7 @@ impl Keeper {
             {
                 row.incident.trigger = trigger;
             }
-            self.review(row, &findings, health, now_ms);
+            self.review(row, &findings, health, &claimed, now_ms);
         }
         self.details.forget_completed(health);
         self.quiet_since_ms.retain(|(id, claim), _| {
@@ -383,14 +383,21 @@ impl Keeper {
     }
 
     /// `claimed` has the claims of all rows.
-    fn record_outages(&self, row: &mut Row, health: &Health, claimed: &BTreeSet<Claim>) {
+    fn record_outages(
+        &self,
+        row: &mut Row,
+        health: &Health,
+        findings: &[Finding<'_>],
+        claimed: &BTreeSet<Claim>,
+    ) {
+        let is_repaired = !findings.iter().any(|it| it.counts && row.claims.contains(&it.claim));
+
         for outage in self.outages.all() {
             let claim = outage_claim(&outage.resource);
-            let is_repeat = outage.to_node.is_some()
-                && !outage.is_unobserved
-                && !claimed.contains(&claim)
-                && flapping(row).any(|id| may_follow(outage, id, health));
-            let is_own = row.claims.contains(&claim) || is_repeat;
+            let is_brief = outage.to_node.is_some() && !outage.is_unobserved && !claimed.contains(&claim);
+            let is_repeat = flapping(row).any(|id| may_follow(outage, id, health));
+            let is_failback = is_repaired && has_interrupted(row, &outage.resource);
+            let is_own = row.claims.contains(&claim) || (is_brief && (is_repeat || is_failback));
             let all = &mut row.incident.outages;
             let is_full = all.len() >= OUTAGES_MAX;
             match all.iter_mut().rfind(|it| it.resource == outage.resource) {
@@ -434,8 +441,25 @@ impl Keeper {
         }
     }
 
+    /// Whether a service of the row is moving, as when it returns to a repaired node. A move that fails or takes too long is
+    /// claimed by a new row, which ends the wait.
+    fn awaits_failback(&self, row: &Row, health: &Health, claimed: &BTreeSet<Claim>) -> bool {
+        self.outages.all().filter(|it| it.is_ongoing()).any(|outage| {
+            let id = &outage.resource;
+            let is_moving = health.primitives.get(id).is_some_and(|it| it.is_changing && !it.is_excused);
+            is_moving && has_interrupted(row, id) && !claimed.contains(&outage_claim(id))
+        })
+    }
+
     /// Updates a row's problems, drops the claims that have been quiet, and ends the row with the last of them.
-    fn review(&mut self, row: &mut Row, findings: &[Finding<'_>], health: &Health, now_ms: i64) {
+    fn review(
+        &mut self,
+        row: &mut Row,
+        findings: &[Finding<'_>],
+        health: &Health,
+        claimed: &BTreeSet<Claim>,
+        now_ms: i64,
+    ) {
         let claims: BTreeSet<Claim> = row.claims.drain(..).collect();
         let own: Vec<_> = findings.iter().filter(|it| it.counts && claims.contains(&it.claim)).collect();
         let mut supported: BTreeSet<Claim> = own.iter().map(|it| it.claim.clone()).collect();
@@ -465,7 +489,7 @@ impl Keeper {
             }
         }
 
-        if row.claims.is_empty() {
+        if row.claims.is_empty() && !self.awaits_failback(row, health, claimed) {
             row.incident.end(State::Resolved, ended_ms.unwrap_or(now_ms));
             let is_absent = |node: &&String| {
                 health
@@ -479,6 +503,10 @@ impl Keeper {
             }
         }
     }
+}
+
+fn has_interrupted(row: &Row, resource: &str) -> bool {
+    row.incident.outages.iter().any(|it| it.resource == resource)
 }
 
 fn outage_claim(resource: &str) -> Claim {

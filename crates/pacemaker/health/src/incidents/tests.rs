@@ -646,3 +646,19 @@ fn a_warning_that_has_become_a_failed_check_is_named_once() {
     incident.problems = vec![check(Some(5)), check(Some(5)).on("n2")];
     assert_eq!(incident.further_problems().collect::<Vec<_>>(), [&incident.problems[1]]);
 }
+
+#[test]
+fn an_incident_includes_the_failback_unless_that_hangs() {
+    for (start_s, meanwhile, downtime_ms) in [(6, &[][..], 8_000), (40, &[Info, Critical], 40_000)] {
+        let mut dc = Dc::new(Options::default());
+        dc.run(&pair(["", "a:start:0"]), 5);
+        dc.note(loss_of_holder());
+        dc.run(&pair(["", "offline"]), 2);
+        assert_eq!(dc.run(&pair(ALONE), 20), [Warning]);
+
+        dc.note(operation("a", "stop", "n1", None));
+        assert_eq!(dc.run(&pair(["", ""]), start_s), meanwhile);
+        assert_eq!(dc.run(&pair(["", "a:start:0"]), 10), [Info]);
+        assert_eq!(dc.sent.last().unwrap().row.incident.downtime_ms(dc.now.wall_ms), downtime_ms);
+    }
+}
