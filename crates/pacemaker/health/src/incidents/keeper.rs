@@ -356,8 +356,12 @@ impl Keeper {
                     || row.claims.iter().any(is_sibling)
             }
             Subject::Node(node) => {
-                let awaits_fencing =
-                    row.incident.fencing.iter().any(|it| it.node == *node && it.fenced_by.is_none());
+                // A row that has failed to fence a node and no longer claims it has seen it return, so this is another loss.
+                let is_missing =
+                    health.problems.iter().any(|it| it.is_missing_node() && it.node.as_ref() == Some(node));
+                let mut unfinished =
+                    row.incident.fencing.iter().filter(|it| it.node == *node && it.fenced_by.is_none());
+                let awaits_fencing = unfinished.any(|it| it.failed_attempts == 0 || !is_missing);
                 awaits_fencing || row.has(&Subject::Resource(node.clone()))
             }
             Subject::Fencing => row.incident.fencing.iter().any(|it| it.fenced_by.is_none()),

@@ -78,8 +78,12 @@ impl Dc {
 
     /// Returns the severities of the messages in that time.
     fn run(&mut self, cib: &str, seconds: u32) -> Vec<Severity> {
-        let known = self.sent.len();
         self.incidents.handle_health(self.now, Some(health(cib, &self.log)));
+        self.wait(seconds)
+    }
+
+    fn wait(&mut self, seconds: u32) -> Vec<Severity> {
+        let known = self.sent.len();
         for _ in 0..seconds {
             self.now.monotonic_ms += 1_000;
             self.now.wall_ms += 1_000;
@@ -661,4 +665,30 @@ fn an_incident_includes_the_failback_unless_that_hangs() {
         assert_eq!(dc.run(&pair(["", "a:start:0"]), 10), [Info]);
         assert_eq!(dc.sent.last().unwrap().row.incident.downtime_ms(dc.now.wall_ms), downtime_ms);
     }
+}
+
+#[test]
+fn a_node_that_has_returned_unfenced_is_lost_again_in_a_new_incident() {
+    let fenced = |nodes| pair(nodes).replace("value='false'", "value='true'");
+    let failure = serde_json::json!({
+        "at_ms": 0, "event": "fenced", "node": "n2", "action": "reboot", "by": "n1", "failure": "jammed",
+    });
+
+    let mut dc = Dc::new(Options::default());
+    dc.note(loss());
+    dc.note(serde_json::from_value(failure).unwrap());
+    dc.run(&pair(ALONE), 10);
+
+    let mut facts = Facts::default();
+    facts.unrepaired_fencing = Some("jammed".into());
+    let document = xml::Document::parse(&fenced(HEALTHY)).unwrap();
+    let schedule = scheduler::schedule(document, &scheduler::Settings::default()).unwrap();
+    dc.incidents.handle_health(dc.now, Some(Health::of(&schedule, &facts)));
+    assert!(!dc.wait(20).contains(&Info));
+
+    dc.note(loss());
+    dc.run(&pair(ALONE), 10);
+    let last = dc.sent.last().unwrap();
+    assert_eq!(last.severity, Warning);
+    assert_ne!(last.row.incident.id, dc.sent[0].row.incident.id);
 }
