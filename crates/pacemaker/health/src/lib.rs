@@ -68,6 +68,8 @@ pub struct Primitive {
     pub is_changing: bool,
     /// It is in maintenance, or its stop is part of a drain.
     pub is_excused: bool,
+    /// It is configured as unmanaged, and is not in maintenance.
+    pub is_unmanaged: bool,
 }
 
 impl Health {

@@ -142,6 +142,12 @@ impl Service<'_> {
         self.instances.iter().any(|it| self.state.resource_state(*it).managed)
     }
 
+    /// Maintenance and a blocking failure also make a resource unmanaged, but have other remedies.
+    fn is_left_unmanaged(&self) -> bool {
+        let mut states = self.instances.iter().map(|it| self.state.resource_state(*it));
+        states.all(|own| !own.managed && !own.maintenance && own.blocked.is_none())
+    }
+
     fn has_silenced(&self, problem: &Problem) -> bool {
         let cib = &self.state.config.cib;
         let mut names = self.lineage();
@@ -430,6 +436,7 @@ impl<'a, 't> Assessment<'a, 't> {
                 && !self.checks.helpers.contains(service.id),
             is_fence_device: resource.is_fence_device,
             is_promotable,
+            is_unmanaged: service.is_left_unmanaged(),
             is_changing: self.is_planned(service, if is_promotable { Role::Promoted } else { Role::Started }),
             is_excused: (service.is_unmonitored() && self.loss_in_maintenance(service).is_none())
                 || stops.any(|it| it.resource == service.id && is_in_standby(it.node)),

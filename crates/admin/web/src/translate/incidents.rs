@@ -155,6 +155,9 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
         State::Open => {
             parts.extend(named("sin servicio", &|one| one.is_ongoing() && !one.is_promotion));
             parts.extend(named("sin instancia promovida", &|one| one.is_ongoing() && one.is_promotion));
+            parts.extend(named("sin gestionar, por lo que no habrá recuperación", &|one| {
+                incident.unmanaged.contains(&one.resource)
+            }));
             if !incident.withdrawn_nodes.is_empty() {
                 parts.push(format!("en standby o mantenimiento: {}", incident.withdrawn_nodes.join(", ")));
             }

@@ -62,6 +62,9 @@ pub struct Incident {
     /// The nodes in standby or maintenance, while one of its services has no node to run on.
     #[serde(default)]
     pub withdrawn_nodes: Vec<String>,
+    /// Its unavailable services that the cluster may not recover, because they are not managed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unmanaged: Vec<String>,
     /// The indexes of its entries in the list given to [`locate`], in ascending order.
     #[serde(skip)]
     pub entries: Vec<usize>,
@@ -250,6 +253,7 @@ impl Incident {
             waits: Vec::new(),
             absent_nodes: Vec::new(),
             withdrawn_nodes: Vec::new(),
+            unmanaged: Vec::new(),
             entries: Vec::new(),
         }
     }
@@ -261,6 +265,7 @@ impl Incident {
         self.waits.clear();
         self.absent_nodes.clear();
         self.withdrawn_nodes.clear();
+        self.unmanaged.clear();
         for period in self.unobserved.iter_mut().filter(|it| it.to_ms == OPEN) {
             period.to_ms = at_ms;
         }

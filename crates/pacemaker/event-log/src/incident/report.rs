@@ -169,7 +169,7 @@ impl Incident {
             (Reason::NotRunning | Reason::NoPrimary, Some(id), Some(detail)) => format!("{id}: {detail}"),
             _ => it.to_string(),
         }));
-        parts.extend(self.remarks_on_nodes());
+        parts.extend(self.remarks());
         if self.outages.iter().all(|it| self.bound(&it.resource) == Bound::AtLeast) {
             parts.extend(self.unknown_time(now_ms));
         }
@@ -177,8 +177,13 @@ impl Incident {
         one_line(&parts.join("; "))
     }
 
-    fn remarks_on_nodes(&self) -> Vec<String> {
+    fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::new();
+        let unmanaged: Vec<&str> = self.unmanaged.iter().map(String::as_str).collect();
+        if !unmanaged.is_empty() {
+            remarks.push(subject(&unmanaged, "is", "are") + " not managed and will not be recovered");
+        }
+
         let withdrawn: Vec<&str> = self.withdrawn_nodes.iter().map(String::as_str).collect();
         if !withdrawn.is_empty() {
             remarks.push(subject(&withdrawn, "is", "are") + " in standby or maintenance");
@@ -286,7 +291,7 @@ impl Incident {
                 if self.severity() == Severity::Warning {
                     parts.extend(self.services_now(now_ms));
                 }
-                parts.extend(self.remarks_on_nodes());
+                parts.extend(self.remarks());
             }
             State::Unobserved => {
                 let observer = self.observer.as_deref().unwrap_or("this node");
@@ -388,6 +393,9 @@ impl Incident {
             if last_failure.is_some() && self.waits.contains(&Wait::Fencing { node: node.clone() }) {
                 steps.push(format!("fix the fence device, then: pcs stonith fence {node}"));
             }
+        }
+        if let Some(resource) = self.unmanaged.first() {
+            steps.push(format!("unless someone is working on it: pcs resource manage {resource}"));
         }
         // A cleanup would erase the failure for which the node is being fenced.
         if let Some(Failure { resource, node, .. }) = self.unresolved_failure()

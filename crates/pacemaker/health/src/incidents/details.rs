@@ -319,6 +319,9 @@ pub(super) fn summarise(incident: &mut Incident, health: &Health) {
         incident.withdrawn_nodes.extend(health.withdrawn_nodes.iter().take(LISTED_MAX).cloned());
     }
 
+    let is_unmanaged = |id: &&str| health.primitives.get(*id).is_some_and(|it| it.is_unmanaged);
+    incident.unmanaged = incident.unavailable().filter(is_unmanaged).map(String::from).collect();
+
     let own = incident.services();
     let all = || health.primitives.iter().filter(|(_, it)| it.is_service);
     let mut named: Vec<_> = all().filter(|(id, _)| own.contains(id.as_str())).take(LISTED_MAX).collect();

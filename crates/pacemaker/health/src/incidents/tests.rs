@@ -692,3 +692,20 @@ fn a_node_that_has_returned_unfenced_is_lost_again_in_a_new_incident() {
     assert_eq!(last.severity, Warning);
     assert_ne!(last.row.incident.id, dc.sent[0].row.incident.id);
 }
+
+#[test]
+fn an_outage_says_that_its_service_is_not_managed() {
+    let unmanaged = DISABLED.replace("target-role", "is-managed").replace("Stopped", "false");
+    let cases = [
+        (cib(&primitive("a", &unmanaged), "", ["", ""]), true),
+        (pair(["a:stop:1", ""]), false),
+        (down(), false),
+    ];
+    for (cib, is_named) in cases {
+        let mut dc = Dc::new(Options::default());
+        dc.note(operation("a", "monitor", "n1", Some("dead")));
+        assert_eq!(dc.run(&cib, 10), [Critical]);
+        assert_eq!(dc.last_news().contains("a is not managed"), is_named);
+        assert_eq!(dc.sent[0].row.incident.next_steps()[0].ends_with("pcs resource manage a"), is_named);
+    }
+}
