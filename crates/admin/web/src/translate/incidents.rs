@@ -180,6 +180,9 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
             parts.extend(named("aún en ejecución", &|one| one.is_unobserved && one.to_node.is_some()));
             parts.extend(named("inactividad desconocida", &|one| one.is_unobserved && one.to_node.is_none()));
             parts.extend(named("detenidos a propósito", &|one| one.to_node.is_none() && !one.is_unobserved));
+            parts.extend(named("de nuevo sin servicio al terminar este incidente", &|one| {
+                incident.is_down_again(one)
+            }));
         }
     }
     if incident.state == State::Resolved && !incident.absent_nodes.is_empty() {

@@ -396,7 +396,17 @@ impl Incident {
     /// The bound of an outage that has ended in an observed recovery.
     #[must_use]
     pub fn recovery(&self, outage: &Outage) -> Option<Bound> {
-        (outage.to_node.is_some() && !outage.is_unobserved).then(|| self.bound(&outage.resource))
+        let is_recovered = outage.to_node.is_some() && !outage.is_unobserved && !self.is_down_again(outage);
+        is_recovered.then(|| self.bound(&outage.resource))
+    }
+
+    /// Whether the service recovered from its outages here, but was out of service for another reason when the incident ended.
+    #[must_use]
+    pub fn is_down_again(&self, outage: &Outage) -> bool {
+        let mut own = self.outages.iter().filter(|it| it.resource == outage.resource);
+        self.state == State::Resolved
+            && self.places.get(&outage.resource).is_some_and(|it| it.nodes.is_empty())
+            && own.all(|it| it.to_node.is_some())
     }
 
     /// The lost nodes whose services were taken over without fencing.

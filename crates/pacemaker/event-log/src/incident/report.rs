@@ -20,6 +20,8 @@ const LINES_MAX: usize = 100;
 /// Services whose downtimes differ by less than this share a sentence, which has the longer time.
 const ALIKE_MS: u64 = 500;
 
+const DOWN_AGAIN: &str = "out of service again when this incident ended";
+
 /// The names with the verb that agrees with them.
 fn subject(names: &[&str], singular: &str, plural: &str) -> String {
     match names {
@@ -223,6 +225,7 @@ impl Incident {
                 Some(it) if nodes.is_empty() && it.to_node.is_none() && !it.is_unobserved => {
                     (1, "was", "were", format!("stopped on purpose after {} of downtime", downtime(id)))
                 }
+                Some(it) if self.is_down_again(it) => (4, "was", "were", DOWN_AGAIN.into()),
                 _ if nodes.is_empty() => (1, "is", "are", "not in service".into()),
                 Some(it) if it.is_unobserved && it.to_node.is_none() => {
                     (2, "runs", "run", format!("on {nodes} after an unknown downtime"))
@@ -332,6 +335,7 @@ impl Incident {
                     "were",
                     "stopped on purpose",
                 ));
+                parts.extend(self.sentence(|it| self.is_down_again(it), "was", "were", DOWN_AGAIN));
             }
         }
         if self.state == State::Resolved && !self.absent_nodes.is_empty() {

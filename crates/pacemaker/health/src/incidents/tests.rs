@@ -709,3 +709,17 @@ fn an_outage_says_that_its_service_is_not_managed() {
         assert_eq!(dc.sent[0].row.incident.next_steps()[0].ends_with("pcs resource manage a"), is_named);
     }
 }
+
+#[test]
+fn a_service_that_is_down_in_a_newer_incident_is_not_called_recovered() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&pair(["", "a:start:0"]), 5);
+    dc.note(loss_of_holder());
+    dc.run(&pair(ALONE), 20);
+    assert_eq!(dc.run(&cib(&primitive("a", ""), &ban("n1"), ["", "offline"]), 20), [Critical]);
+
+    assert_eq!(dc.run(&down(), 10), [Info]);
+    let outcome = dc.sent.last().unwrap().row.incident.outcome(dc.now.wall_ms);
+    assert_eq!(outcome, "a was out of service again when this incident ended");
+    assert!(dc.last_news().starts_with(&outcome));
+}
