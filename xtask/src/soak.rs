@@ -17,17 +17,18 @@ const SHORT_RUN: &[&str] = &[
 /// in a cluster without node names.
 const SHORT_ADMINISTRATION: &[&str] = &["--administration", "--seed=24", "--steps=13"];
 
-/// The further runs of `--full`.
+/// The runs of the release gate, which take more than two hours together.
 pub const FULL_RUNS: &[&[&str]] = &[
     &["--self-test"],
-    &["--minutes=1", "--seed=1", "--topology=unfenced"],
-    &["--minutes=1", "--seed=2", "--topology=unfenced", "--nodes=3", "--transport=udpu"],
-    &["--minutes=1", "--seed=3", "--topology=unfenced", "--corosync=upstream"],
-    &["--minutes=2", "--seed=4", "--topology=fenced"],
-    &["--minutes=2", "--seed=5", "--topology=qdevice"],
-    &["--minutes=2", "--seed=6", "--topology=remote"],
-    &["--minutes=2", "--seed=7", "--topology=mixed", "--nodes=3"],
+    &["--minutes=15", "--seed=1", "--topology=unfenced"],
+    &["--minutes=15", "--seed=2", "--topology=unfenced", "--nodes=3", "--transport=udpu"],
+    &["--minutes=15", "--seed=3", "--topology=unfenced", "--corosync=upstream"],
+    &["--minutes=15", "--seed=4", "--topology=fenced"],
+    &["--minutes=15", "--seed=5", "--topology=qdevice"],
+    &["--minutes=15", "--seed=6", "--topology=remote"],
+    &["--minutes=15", "--seed=7", "--topology=mixed", "--nodes=3"],
     &["--administration", "--seed=2", "--steps=60"],
+    &["--administration", "--seed=3", "--steps=60"],
 ];
 
 /// `cargo xtask soak`.

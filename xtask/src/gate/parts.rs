@@ -84,7 +84,7 @@ pub fn all(artifact: &Path) -> Result<Vec<Part>, String> {
     for options in soak::FULL_RUNS {
         let mut runner = soak::runner();
         runner.arg("--program").arg(&program).arg("--out").arg(artifact.join("soak")).args(*options);
-        parts.push(part(format!("soak/{}", options.join(",").replace("--", "")), 30, runner));
+        parts.push(part(format!("soak/{}", options.join(",").replace("--", "")), 45, runner));
     }
 
     for module in scenarios("tests/vm/runner/scenarios", ".py")? {
