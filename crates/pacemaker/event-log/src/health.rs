@@ -188,7 +188,9 @@ impl fmt::Display for Problem {
         let id = self.resource.as_deref().unwrap_or("the cluster");
         let node = self.node.as_deref().unwrap_or_default();
         match &self.reason {
-            Reason::NotRunning if self.origin == Origin::Transition => write!(f, "{id} is being started"),
+            Reason::NotRunning if self.origin == Origin::Transition && self.detail.is_none() => {
+                write!(f, "{id} is being started")
+            }
             Reason::NotRunning => write!(f, "{id} is unavailable"),
             Reason::NoPrimary => write!(f, "{id} has no promoted instance"),
             Reason::MissingInstances { active, wanted } => {

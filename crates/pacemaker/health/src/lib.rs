@@ -18,6 +18,7 @@ mod trials;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::Task;
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
 pub use facts::{Facts, Votes};
@@ -86,6 +87,7 @@ impl Health {
         nodes::assess(&schedule.state, facts, &mut health);
         health.relations = Relations::of(schedule, &health.primitives);
         health.add_unserved_addresses();
+        health.name_pending_operations(&schedule.state);
 
         health.problems.sort_by_key(|it| {
             let blocks_recovery = matches!(it.reason, Reason::NoQuorum | Reason::NodeUnclean);
@@ -136,6 +138,34 @@ impl Health {
             }
             self.services.insert(address, Level::Down);
             self.problems.push(problem);
+        }
+    }
+
+    /// A slow operation of one resource keeps all that depend on it down, and is what an administrator must examine.
+    fn name_pending_operations(&mut self, state: &ClusterState) {
+        let pending: Vec<_> = state
+            .resources()
+            .filter_map(|(it, own)| {
+                Some((self.relations.service_of(it.configured_id().as_str()), own.pending.as_ref()?))
+            })
+            .filter(|(_, it)| matches!(it.task, Task::Start | Task::Stop | Task::Promote | Task::Demote))
+            .collect();
+
+        for problem in
+            self.problems.iter_mut().filter(|it| it.origin == Origin::Transition && it.level == Level::Down)
+        {
+            let Some(id) = problem.resource.as_deref() else { continue };
+            let related = pending.iter().filter(|(other, _)| self.relations.connects(id, other));
+            let Some((resource, operation)) = related.min_by_key(|(other, _)| *other != id) else { continue };
+
+            // The problem itself says that its resource is being started.
+            if *resource == id && operation.task == Task::Start {
+                continue;
+            }
+
+            let task = String::from(operation.task.clone());
+            let node = state.node_name(operation.node);
+            problem.detail = Some(format!("{task} of {resource} in progress on {node}"));
         }
     }
 

@@ -9,7 +9,9 @@ impl Translate for Problem {
         let id = self.resource.as_deref().unwrap_or("el clúster");
         let node = self.node.as_deref().unwrap_or_default();
         let text = match &self.reason {
-            Reason::NotRunning if self.origin == Origin::Transition => format!("{id} se está iniciando"),
+            Reason::NotRunning if self.origin == Origin::Transition && self.detail.is_none() => {
+                format!("{id} se está iniciando")
+            }
             Reason::NotRunning => format!("{id} no está disponible"),
             Reason::NoPrimary => format!("{id} no tiene ninguna instancia promovida"),
             Reason::MissingInstances { active, wanted } => {

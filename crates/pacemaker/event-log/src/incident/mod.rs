@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 pub use timeline::locate;
 
 use crate::decision::Action;
-use crate::health::{Level, Problem, Reason};
+use crate::health::{Level, Origin, Problem, Reason};
 use crate::history::{Interval, OPEN, Outage};
 
 /// For how long after its end an incident is mentioned in the status.
@@ -333,7 +333,7 @@ impl Incident {
 
         let is_news = move |problem: &&Problem| match problem.reason {
             Reason::NotRunning | Reason::NoPrimary | Reason::Unconfirmed if problem.detail.is_some() => {
-                !is_in_trigger
+                !is_in_trigger && problem.origin != Origin::Transition
             }
             Reason::NotRunning | Reason::NoPrimary => false,
             Reason::Unconfirmed | Reason::NoQuorum | Reason::NodeUnclean | Reason::NodeOffline => {

@@ -723,3 +723,15 @@ fn a_service_that_is_down_in_a_newer_incident_is_not_called_recovered() {
     assert_eq!(outcome, "a was out of service again when this incident ended");
     assert!(dc.last_news().starts_with(&outcome));
 }
+
+#[test]
+fn a_slow_move_names_the_operation_in_progress() {
+    let group = format!("<group id='g'>{}{}</group>", primitive("fs", ""), primitive("a", ""));
+    let stopping = cib(&group, &ban("n1"), ["fs:stop:193", ""])
+        .replace("call-id='1' op-status='0'", "call-id='-1' op-status='-1'");
+
+    let mut dc = Dc::new(Options::default());
+    assert_eq!(dc.run(&stopping, 40), [Critical]);
+    assert_eq!(dc.last_news().matches("stop of fs in progress on n1").count(), 1, "{}", dc.last_news());
+    assert!(!dc.last_news().contains("being started"));
+}
