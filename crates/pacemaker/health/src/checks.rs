@@ -103,12 +103,24 @@ impl Checks {
                     let problem = Problem::new(level, Reason::CheckFailed { since_ms }).on(&node.name);
                     checks.failed.push(Problem {
                         resource: Some(address.id().into()),
-                        detail: first.problem(),
+                        detail: describe_failure(&vip, first),
                         ..problem
                     });
                 }
             }
         }
         checks
+    }
+}
+
+/// An error such as "Connection refused" does not tell several checks apart, so it gets the id of its check.
+fn describe_failure(vip: &vip::VirtualIp<'_>, result: &vip::CheckResult<'_>) -> Option<String> {
+    let service_checks = vip
+        .checks
+        .iter()
+        .filter(|it| it.resource.parameter("check").or(it.resource.parameter("command")).is_some());
+    match result.reason {
+        Some(reason) if service_checks.count() > 1 => Some(format!("{}: {reason}", result.check)),
+        _ => result.problem(),
     }
 }

@@ -263,3 +263,32 @@ fn an_address_is_down_while_the_failed_instance_behind_it_restarts() {
     assert_eq!(level(["a:start:0 b:monitor:1", "b:start:0"]), Level::Down);
     assert!(level(["a:start:0 b:start:0", "b:monitor:1"]) <= Level::Degraded);
 }
+
+/// The address `a` with two checks, of which `a-check` fails on the first node.
+pub(crate) fn failing_address(nodes: [&str; 2]) -> String {
+    let mut resources = primitive("a", "");
+    let mut rules = String::new();
+    for id in ["a-link", "a-check"] {
+        resources += &format!(
+            "<primitive id='{id}' class='ocf' provider='relevo' type='healthcheck'><instance_attributes id='{id}-i'>\
+             <nvpair id='{id}-p' name='check' value='/bin/{id}'/></instance_attributes></primitive>"
+        );
+        rules += &format!(
+            "<rsc_location id='{id}-l' rsc='a'><rule id='{id}-r' score='-1'>\
+             <expression id='{id}-e' attribute='{id}' operation='not_defined'/></rule></rsc_location>"
+        );
+    }
+
+    let unchecked =
+        cib(&resources, &rules, nodes).replace(AGENT, "class='ocf' provider='heartbeat' type='IPaddr2'");
+    with_attribute(&unchecked, "a-check", "0")
+        .replace("<nvpair id='v'", "<nvpair id='w' name='a-check-reason' value='refused'/><nvpair id='v'")
+}
+
+#[test]
+fn one_of_several_checks_is_named() {
+    let detail = |cib: &str| health(cib, &[]).failed_check("a", "n1").unwrap().detail.clone().unwrap();
+    let several = failing_address(["a:start:0", ""]);
+    assert_eq!(detail(&several), "a-check: refused");
+    assert_eq!(detail(&several.replacen("name='check'", "name='interface'", 1)), "refused");
+}
