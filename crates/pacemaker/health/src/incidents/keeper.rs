@@ -103,6 +103,7 @@ impl Keeper {
         self.claim_findings(rows, &findings, &mut step);
         for entry in &events {
             if let Event::Decided(decision) = &entry.event {
+                self.claim_overdue_failover(rows, decision, &mut step);
                 self.claim_recovery(rows, decision, &mut step);
             }
         }
@@ -257,6 +258,22 @@ impl Keeper {
         }
         for finding in findings.iter().filter(|it| it.is_fault && !it.is_due) {
             self.join(rows, &finding.claim, step.health);
+        }
+    }
+
+    /// When maintenance ends, an address leaves a failing node so quickly that no health shows the outage unexcused.
+    fn claim_overdue_failover(&mut self, rows: &mut Vec<Row>, decision: &Decision, step: &mut Step<'_>) {
+        if decision.epochs.is_none() {
+            return;
+        }
+
+        let interrupted = self.interrupted(decision, step.health);
+        for check in decision.problems.iter().filter(|it| it.is_failed_check()) {
+            let claim = Claim::of(check);
+            let is_outage = interrupted.contains(&claim) && !grace::is_excused(step.health, &claim.subject);
+            if is_outage && !self.join(rows, &claim, step.health) {
+                self.open(rows, claim, Some(check), step.now_ms, step);
+            }
         }
     }
 

@@ -2,7 +2,9 @@ use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
 
 use super::*;
-use crate::tests::{DISABLED, ban, cib, health, loss, primitive, with_attribute, with_property};
+use crate::tests::{
+    DISABLED, ban, cib, failing_address, health, loss, primitive, with_attribute, with_property,
+};
 
 const HEALTHY: [&str; 2] = ["a:start:0", ""];
 const ALONE: [&str; 2] = ["a:start:0", "offline"];
@@ -734,4 +736,22 @@ fn a_slow_move_names_the_operation_in_progress() {
     assert_eq!(dc.run(&stopping, 40), [Critical]);
     assert_eq!(dc.last_news().matches("stop of fs in progress on n1").count(), 1, "{}", dc.last_news());
     assert!(!dc.last_news().contains("being started"));
+}
+
+#[test]
+fn an_outage_that_outlasts_maintenance_is_reported_in_full() {
+    let failing = with_property(&failing_address(HEALTHY), "maintenance-mode", "true");
+    let decision = serde_json::json!({
+        "at_ms": 0, "event": "decided", "occasion": {"kind": "routine"}, "epochs": [7, 7],
+        "actions": [{"verb": "move", "subject": "a"}], "problems": [health(&failing, &[]).failed_check("a", "n1")],
+    });
+
+    let mut dc = Dc::new(Options::default());
+    assert_eq!(dc.run(&failing, 20), []);
+
+    dc.note(serde_json::from_value(decision).unwrap());
+    assert_eq!(dc.run(&pair(["", "a:start:0"]), 10), [Info]);
+    assert!(
+        dc.last_news().starts_with("a runs on n2 after 20 s of downtime; cause: the check of a failed on n1")
+    );
 }
