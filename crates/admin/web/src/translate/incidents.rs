@@ -171,7 +171,10 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
         }
         State::Resolved
             if incident.outages.is_empty() && (had_no_quorum || !incident.unobserved.is_empty()) => {}
-        State::Resolved if incident.outages.is_empty() => parts.push("no se observó inactividad".into()),
+        State::Resolved if incident.outages.is_empty() => parts.push(match &incident.concurrent_outage {
+            Some(id) => format!("el incidente {id} registra una interrupción durante este periodo"),
+            None => "no se observó inactividad".into(),
+        }),
         State::Resolved => {
             let title = format!("recuperación en {} como máximo", duration(incident.recovery_ms(now_ms)));
             parts.extend(named(&title, &|one| incident.recovery(one).is_some_and(|it| it != Bound::AtLeast)));

@@ -65,6 +65,9 @@ pub struct Incident {
     /// Its unavailable services that the cluster may not recover, because they are not managed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmanaged: Vec<String>,
+    /// The id of the first other incident that had an outage while this one was open and had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub concurrent_outage: Option<String>,
     /// The indexes of its entries in the list given to [`locate`], in ascending order.
     #[serde(skip)]
     pub entries: Vec<usize>,
@@ -254,6 +257,7 @@ impl Incident {
             absent_nodes: Vec::new(),
             withdrawn_nodes: Vec::new(),
             unmanaged: Vec::new(),
+            concurrent_outage: None,
             entries: Vec::new(),
         }
     }

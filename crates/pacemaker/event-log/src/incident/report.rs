@@ -302,7 +302,10 @@ impl Incident {
             }
             State::Resolved
                 if self.outages.is_empty() && (self.had_no_quorum() || !self.unobserved.is_empty()) => {}
-            State::Resolved if self.outages.is_empty() => parts.push("no downtime was observed".into()),
+            State::Resolved if self.outages.is_empty() => parts.push(match &self.concurrent_outage {
+                Some(id) => format!("an outage during this time is recorded in incident {id}"),
+                None => "no downtime was observed".into(),
+            }),
             State::Resolved => {
                 let within = format!("recovered within {}", duration(self.recovery_ms(now_ms)));
                 parts.extend(self.sentence(

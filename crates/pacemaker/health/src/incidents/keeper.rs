@@ -124,10 +124,23 @@ impl Keeper {
             }
             self.review(row, &findings, health, &claimed, now_ms);
         }
+        self.link_concurrent_outage(rows);
         self.details.forget_completed(health);
         self.quiet_since_ms.retain(|(id, claim), _| {
             rows.iter().any(|row| row.incident.id == *id && row.claims.contains(claim))
         });
+    }
+
+    /// An outage during a warning has its own row. The warning must not end by saying that there was no downtime.
+    fn link_concurrent_outage(&self, rows: &mut [Row]) {
+        let has_outage = |row: &&Row| {
+            self.outages.interruptions().any(|it| row.claims.contains(&outage_claim(&it.resource)))
+        };
+        let Some(id) = rows.iter().find(has_outage).map(|row| row.incident.id.clone()) else { return };
+
+        for row in rows.iter_mut().filter(|row| row.incident.outages.is_empty() && row.incident.id != id) {
+            row.incident.concurrent_outage.get_or_insert_with(|| id.clone());
+        }
     }
 
     fn is_newest(&self, row: &Row) -> bool {

@@ -114,6 +114,7 @@ fn an_outage_during_a_warning_has_its_own_key_and_only_it_reaches_a_pager() {
     assert_eq!(story.each_ref().map(|cib| dc.run(cib, 30)), [[Warning], [Critical], [Info], [Info]]);
     let keys: Vec<_> = dc.sent.iter().map(|due| &due.row.incident.id).collect();
     assert!(keys[0] != keys[1] && keys[0] == keys[3] && keys[1] == keys[2]);
+    assert!(dc.sent[3].row.incident.outcome(0).ends_with(&format!("recorded in incident {}", keys[1])));
 
     let mut dc = Dc::new(Options { is_critical_only: true, ..Options::default() });
     assert_eq!(story.map(|cib| dc.run(&cib, 30)).concat(), [Critical, Info]);
