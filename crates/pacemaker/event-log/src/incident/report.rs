@@ -125,7 +125,15 @@ impl Incident {
     /// What began it.
     #[must_use]
     pub fn title(&self) -> String {
-        self.cause.as_ref().map_or_else(|| self.trigger.to_string(), ToString::to_string)
+        let Some(cause) = &self.cause else { return self.trigger.to_string() };
+
+        // Beside the check that fails now, that of a repaired node would read as a second present fault.
+        let failing: Vec<_> =
+            self.problems.iter().filter(|it| it.is_failed_check()).map(|it| &it.node).collect();
+        if cause.is_failed_check() && !failing.is_empty() && !failing.contains(&&cause.node) {
+            return format!("at first, {cause}");
+        }
+        cause.to_string()
     }
 
     /// The trigger and the outcome in one line.

@@ -756,3 +756,17 @@ fn an_outage_that_outlasts_maintenance_is_reported_in_full() {
         dc.last_news().starts_with("a runs on n2 after 20 s of downtime; cause: the check of a failed on n1")
     );
 }
+
+#[test]
+fn a_check_that_now_fails_elsewhere_is_marked_as_past() {
+    let check = |node| {
+        crate::Problem::new(crate::Level::Degraded, crate::Reason::CheckFailed { since_ms: None }).on(node)
+    };
+    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
+    incident.cause = Some(check("n1"));
+    incident.problems = vec![check("n2")];
+    assert!(incident.news(0).starts_with("at first, "));
+
+    incident.problems.push(check("n1"));
+    assert!(!incident.news(0).contains("at first"));
+}
