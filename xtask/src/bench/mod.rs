@@ -3,7 +3,6 @@
 mod cli;
 pub mod cluster;
 mod failover;
-mod memory;
 mod page;
 mod quorum_device;
 mod remotes;
@@ -75,17 +74,17 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         keep("vip", &text)?;
     }
     type Bench = fn(&Path) -> Result<Table, String>;
-    let all: [(&str, Bench); 5] = [
+    let all: [(&str, Bench); 4] = [
         ("failover", failover::run),
         ("cli", cli::run),
-        ("memory", memory::run),
         ("quorum-device", quorum_device::run),
         ("remotes", remotes::run),
     ];
     let chosen: Vec<_> = all.iter().filter(|(name, _)| wanted == "all" || wanted == *name).collect();
     if chosen.is_empty() && !matches!(wanted, "scheduler" | "ring" | "page" | "vip" | "vip-instances") {
         return Err(
-            "bench failover, cli, memory, page, quorum-device, remotes, ring, scheduler, vip, vip-instances or all".into()
+            "bench failover, cli, page, quorum-device, remotes, ring, scheduler, vip, vip-instances or all"
+                .into(),
         );
     }
     for (name, bench) in chosen {

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use lab::{LabOptions, Stack};
 
 use super::cluster::Cluster;
-use super::memory::total_mb;
 use super::table::{Row, Table};
 use crate::run::{command, target};
 
@@ -114,7 +113,7 @@ fn measure(options: LabOptions) -> Result<[f64; 4], String> {
     let started_s = seconds_until(begin, || count() == usize::from(REMOTES) * RESOURCES_EACH)?;
     seconds_until(begin, is_idle)?;
     let dc_host = dc.split('.').next().unwrap_or_default();
-    let memory = |host| cluster.must(host, "ps -e -o rss=,args=").map(|text| total_mb(&text, &["pacemaker"]));
+    let memory = |host| cluster.must(host, "ps -e -o rss=,args=").map(|text| pacemaker_mb(&text));
     let (remoted_mb, dc_mb) = (memory("remote1")?, memory(dc_host)?);
 
     let lost = NODES.into_iter().rfind(|node| *node != dc_host).unwrap_or_default();
@@ -141,4 +140,27 @@ fn seconds_until(begin: Instant, holds: impl Fn() -> bool) -> Result<f64, String
         std::thread::sleep(Duration::from_millis(100));
     }
     Ok(begin.elapsed().as_secs_f64())
+}
+
+/// Adds up the sizes of Pacemaker's processes in the output of `ps -o rss=,args=`.
+fn pacemaker_mb(text: &str) -> f64 {
+    // Relevo is one program with many names, so the name can also be the first argument.
+    let is_pacemaker = |line: &&str| line.split_whitespace().take(3).any(|word| word.contains("pacemaker"));
+    let sizes_kb = text
+        .lines()
+        .filter(is_pacemaker)
+        .filter_map(|line| line.split_whitespace().next()?.parse::<f64>().ok());
+    sizes_kb.sum::<f64>() / 1024.0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_pacemaker_is_counted() {
+        let text =
+            " 2048 /usr/sbin/corosync -f\n 1024 /usr/lib/pacemaker/pacemaker-based\n 3072 pacemakerd -f\n";
+        assert_eq!(pacemaker_mb(text), 4.0);
+    }
 }
