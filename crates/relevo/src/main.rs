@@ -101,9 +101,8 @@ fn run() -> u8 {
             }
             None => {
                 let near = base::nearest(&word, names().chain(own_commands().map(|(word, _)| word)));
-                let hint = near.map_or("relevo --names lists them".to_string(), |near| {
-                    format!("did you mean '{near}'?")
-                });
+                let hint = near
+                    .map_or("relevo --help lists them".to_string(), |near| format!("did you mean '{near}'?"));
                 sys::errln!("relevo: unknown program '{word}'; {hint}");
                 USAGE
             }

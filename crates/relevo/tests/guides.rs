@@ -108,6 +108,19 @@ fn getting_started() {
     play(&c, "english", &steps(&page("getting-started.md")));
 }
 
+/// Debian's `pacemaker-common` creates the key of Pacemaker Remote on every host.
+#[test]
+fn a_newly_installed_host_says_how_to_create_a_cluster() {
+    let Some(c) = machines("newly-installed", 2) else { return };
+    c.ok("nodo1", "rm -f /etc/corosync/corosync.conf; echo key > /etc/pacemaker/authkey");
+
+    for command in ["status", "vip", "incidents", "notify", "protect", "doctor"] {
+        let (status, text) = c.run("nodo1", &format!("relevo {command}"));
+        assert_ne!(status, 0, "{command}: {text}");
+        assert!(text.contains("relevo vip add ADDRESS --nodes A,B"), "{command}: {text}");
+    }
+}
+
 #[test]
 fn pcs_tutorial() {
     let Some(c) = fresh_nodes("pcs-tutorial") else { return };

@@ -22,15 +22,13 @@ pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option
         return None;
     }
 
-    let paths = Paths::default();
-    if paths.corosync_conf.exists() {
+    if Paths::default().corosync_conf.exists() {
         // The other commands give their own advice, and a procedure may have stopped the node on purpose.
         return matches!(command.name, "status" | "vip" | "export" | "apply" | "notify" | "warnings")
             .then_some(START);
     }
 
-    let is_remote_node = paths.pacemaker_authkey.exists();
-    (!is_remote_node).then_some(CREATE)
+    (!snapshot::live::is_remote_host()).then_some(CREATE)
 }
 
 fn is_stopped() -> bool {

@@ -444,7 +444,8 @@ fn directories() -> Vec<Finding> {
 fn configuration() -> Vec<Finding> {
     let path = Path::new(CONFIGURATION);
     if !path.exists() {
-        let remedy = "pcs host auth NODE NODE, then pcs cluster setup NAME NODE NODE --start --enable";
+        let remedy = "relevo vip add ADDRESS --nodes A,B; or pcs host auth A B, \
+                      then pcs cluster setup NAME A B --start --enable";
         return vec![Err(("this host is not part of a cluster yet".into(), remedy.into()))];
     }
     let map = match corosync::daemon::read_config(path) {
