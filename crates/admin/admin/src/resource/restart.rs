@@ -6,6 +6,7 @@ use cib_model::find::resource_ids;
 use cib_model::id;
 use cib_model::nvset::{self, SetKind};
 use cib_model::resource::{Kind, Resource};
+use cib_model::vip::Part;
 use pacemaker_client::placement::{self, Placement};
 use xml::{Document, Element, NodeId};
 
@@ -124,7 +125,11 @@ pub fn restart_with_progress(
     let target = find_target(env, &doc, &before, request)?;
     let id = target.id();
     check_running(env, &before, id, request)?;
-    let expected = lasting_instances(&doc, &before);
+
+    let mut expected = lasting_instances(&doc, &before);
+    // The marker of a virtual IP starts only after its check has passed several times, when the cluster has long been idle.
+    expected.retain(|other, _| Resource::find(&doc, other).and_then(Part::of) != Some(Part::Marker));
+
     let ban_from = node.filter(|_| target.kind().is_multi_instance());
     let by_ban = ban_from.is_some();
 

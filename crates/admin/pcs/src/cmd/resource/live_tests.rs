@@ -252,6 +252,17 @@ fn a_restart_fails_if_a_dependent_does_not_start() {
 }
 
 #[test]
+fn a_restart_does_not_expect_the_marker_of_a_virtual_ip() {
+    let marker = "<primitive id='B' class='ocf' provider='pacemaker' type='Dummy'><meta_attributes id='B-meta'>\
+                  <nvpair id='B-owner' name='relevo-vip' value='vip'/></meta_attributes></primitive>";
+    let mut cluster = Simulated::with(&format!("{}{marker}", dummy("A")));
+    cluster.succeeds("constraint order A then B");
+
+    cluster.failing = vec!["B_start_0@n1=1".into(), "B_start_0@n2=1".into()];
+    cluster.succeeds("resource restart A");
+}
+
+#[test]
 fn a_restart_stops_members_with_a_role_of_their_own_and_leaves_no_trace() {
     let mut cluster = Simulated::with(&format!("<clone id='C'>{}</clone>", group()));
     cluster.succeeds("resource meta A target-role=Started");
