@@ -404,11 +404,18 @@ fn agents() -> Finding {
 
 fn fence_agents() -> Finding {
     let entries = std::fs::read_dir("/usr/sbin").into_iter().flatten().flatten();
-    let is_there = entries
-        .filter_map(|entry| entry.file_name().into_string().ok())
-        .any(|name| name.starts_with("fence_"));
+    let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+    let agents: Vec<String> = names.filter(|name| name.starts_with("fence_")).collect();
+
+    // These suffice for a cluster that has a watchdog or no fencing.
+    let is_own = |name: &String| matches!(name.as_str(), "fence_legacy" | "fence_watchdog");
+    let found = if agents.iter().all(is_own) {
+        "only Pacemaker's own fence agents are installed; a fence device needs its agent"
+    } else {
+        "fence agents are installed"
+    };
     let wrong = "no fence agents are installed, so failed nodes cannot be fenced";
-    check(is_there, "fence agents are installed", wrong, &install("fence-agents", "fence-agents-all", false))
+    check(!agents.is_empty(), found, wrong, &install("fence-agents", "fence-agents-all", false))
 }
 
 fn log_in() -> Finding {
