@@ -88,7 +88,7 @@ impl Details {
             }
         }
 
-        if is_new {
+        if is_new && row.incident.change.is_none() {
             self.name_change(row);
         }
     }
@@ -129,7 +129,11 @@ impl Details {
             Trigger::OperationFailed { operation, .. } => operation != "monitor",
             trigger => *trigger == Trigger::Unknown && row.incident.unavailable().next().is_some(),
         };
+        // A change after the failure is a reaction to it, as when a drain undoes itself.
+        let is_reaction =
+            |it: &Entry| row.incident.failures.first().is_some_and(|first| it.at_ms > first.at_ms);
         let last = self.unused.iter().rev().find_map(|entry| match &entry.event {
+            _ if is_reaction(entry) => None,
             Event::Decided(decision) if is_continuation(decision) => None,
             Event::Decided(decision) if is_action && acts_on(row, decision) => Some(decision.epochs),
             _ => None,

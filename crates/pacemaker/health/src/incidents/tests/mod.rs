@@ -1,3 +1,5 @@
+mod causes;
+
 use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
 
