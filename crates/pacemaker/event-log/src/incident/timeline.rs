@@ -44,7 +44,9 @@ fn select(incident: &Incident, entries: &[Entry], indexes: &mut Vec<usize>) {
                 _ => is_unexplained && entry.at_ms <= incident.began_ms.saturating_add(MARGIN_MS),
             },
             Event::Left { .. } | Event::Attribute { .. } => is_during || is_unexplained,
-            Event::Operation { operation, .. } if operation == "probe" => false,
+            Event::Operation { operation, .. } if operation == "probe" => {
+                is_during && incident.failures.iter().any(|it| it.operation == *operation)
+            }
             Event::Operation { resource, .. } | Event::Found { resource, .. } => {
                 is_during && (has_no_quorum || resources.contains(primitive_id(resource)))
             }

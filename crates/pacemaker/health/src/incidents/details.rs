@@ -37,7 +37,7 @@ pub(super) struct Details {
 }
 
 impl Details {
-    pub fn add(&mut self, events: Vec<Entry>, now_ms: i64) {
+    pub fn add(&mut self, events: &[Entry], now_ms: i64) {
         self.unused.retain(|entry| {
             let is_slow = match &entry.event {
                 Event::FencingRequested { .. } | Event::Changed { .. } => true,
@@ -47,10 +47,10 @@ impl Details {
             now_ms.saturating_sub(entry.at_ms) < if is_slow { FENCING_AGE_MAX_MS } else { AGE_MAX_MS }
         });
 
-        let is_useful = |it: &Entry| {
+        let is_useful = |it: &&Entry| {
             it.event.is_failure() || matches!(it.event, Event::Decided(_) | Event::Changed { .. })
         };
-        self.unused.extend(events.into_iter().filter(is_useful));
+        self.unused.extend(events.iter().filter(is_useful).cloned());
         self.unused.drain(..self.unused.len().saturating_sub(KEPT_MAX));
     }
 
@@ -91,6 +91,18 @@ impl Details {
         if is_new && row.incident.change.is_none() {
             self.name_change(row);
         }
+    }
+
+    /// The failed probe because of which a decision stops a running resource. `is_explained` excludes resources that have another cause.
+    pub fn harmful_probe(&self, decision: &Decision, is_explained: impl Fn(&str) -> bool) -> Option<Failure> {
+        self.unused.iter().rev().find_map(|entry| {
+            let Event::Operation { active: Some(active), .. } = &entry.event else { return None };
+            let probe = failure(&entry.event, entry.at_ms).filter(|it| it.operation == "probe")?;
+            let is_stopped = decision.actions.iter().filter(|it| it.subject == probe.resource).any(|it| {
+                it.verb == Verb::Recover || (it.verb == Verb::Stop && it.from.as_ref() == Some(&probe.node))
+            });
+            (is_stopped && !active.nodes.is_empty() && !is_explained(&probe.resource)).then_some(probe)
+        })
     }
 
     pub fn trigger_of(&self, event: &Event) -> Option<Trigger> {

@@ -10,7 +10,7 @@ use base::FenceAction;
 use event_log::decision::{Decision, Occasion, Verb};
 use event_log::history::{Interval, Outage};
 use event_log::incident::table::{Claim, Row, Subject};
-use event_log::incident::{Severity, State, Trigger};
+use event_log::incident::{Failure, Severity, State, Trigger};
 use event_log::{Entry, Event};
 
 use super::details::{self, Details};
@@ -101,15 +101,16 @@ impl Keeper {
         self.claim_interruption(rows, &mut step);
         let mut opener = self.claim_failures(rows, &events, &mut step);
         self.claim_findings(rows, &findings, &mut step);
+        self.details.add(&events, now_ms);
         for entry in &events {
             if let Event::Decided(decision) = &entry.event {
                 self.claim_overdue_failover(rows, decision, &mut step);
                 self.claim_recovery(rows, decision, &mut step);
+                self.claim_failed_probe(rows, decision, &mut step);
             }
         }
         self.claim_side_effects(rows, health, now_ms);
 
-        self.details.add(events, now_ms);
         let claimed: BTreeSet<Claim> = rows.iter().flat_map(|row| row.claims.clone()).collect();
         for row in rows.iter_mut().rev() {
             quorum::record_period(row, self.quorum_lost_ms, now_ms);
@@ -318,6 +319,33 @@ impl Keeper {
             {
                 row.claims.extend(claims);
             }
+        }
+    }
+
+    /// After a probe has failed with an error, the resource may be active twice, so the scheduler also stops its working instance.
+    fn claim_failed_probe(&mut self, rows: &mut Vec<Row>, decision: &Decision, step: &mut Step<'_>) {
+        if decision.occasion != Occasion::Failure {
+            return;
+        }
+
+        let is_claimed = |id: &str| {
+            let claim = outage_claim(id);
+            rows.iter()
+                .any(|row| row.claims.contains(&claim) || (self.is_newest(row) && row.has(&claim.subject)))
+        };
+        let Some(probe) = self.details.harmful_probe(decision, is_claimed) else { return };
+
+        let index = rows.len();
+        for claim in self.interrupted(decision, step.health) {
+            if !grace::is_excused(step.health, &claim.subject) && !self.join(rows, &claim, step.health) {
+                self.open(rows, claim, None, probe.at_ms, step);
+            }
+        }
+
+        if let Some(row) = rows.get_mut(index) {
+            let Failure { resource, operation, node, reason, .. } = probe.clone();
+            row.incident.trigger = Trigger::OperationFailed { resource, operation, node, reason };
+            row.incident.failures.push(probe);
         }
     }
 

@@ -29,3 +29,23 @@ fn a_change_after_a_failure_is_not_said_to_precede_it() {
     dc.run(&down(), 10);
     assert!(dc.sent[0].row.incident.change.as_ref().unwrap().to_string().contains("standby=on"));
 }
+
+#[test]
+fn a_failed_probe_is_an_incident_only_if_it_interrupts_the_service() {
+    let probe = json!({
+        "event": "operation", "resource": "a", "operation": "probe", "node": "n2", "took_ms": 0,
+        "failure": "no SAN", "active": {"nodes": ["n1"]},
+    });
+    let mut dc = Dc::new(Options::default());
+    dc.note(entry(probe.clone()));
+    assert_eq!(dc.run(&pair(HEALTHY), 20), []);
+
+    dc.note(entry(probe));
+    dc.note(entry(json!({
+        "event": "decided", "occasion": {"kind": "failure"}, "actions": [{"verb": "recover", "subject": "a"}],
+    })));
+    dc.note(operation("a", "stop", "n1", None));
+    assert_eq!(dc.run(&pair(["", ""]), 12), [Critical]);
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+    assert_eq!(dc.last_news(), "a runs on n1 after 12 s of downtime; cause: probe of a failed on n2: no SAN");
+}
