@@ -425,6 +425,17 @@ impl Incident {
         self.absent_nodes.iter().map(String::as_str).filter(is_replaced).collect()
     }
 
+    /// The last failed start or promotion of an interrupted service, unless the trigger is a failure of that operation.
+    fn failed_recovery(&self) -> Option<&Failure> {
+        self.failures.iter().rfind(|it| {
+            let is_trigger = matches!(&self.trigger, Trigger::OperationFailed { resource, operation, .. }
+                if *resource == it.resource && *operation == it.operation);
+            matches!(it.operation.as_str(), "start" | "promote")
+                && !is_trigger
+                && self.outages.iter().any(|outage| outage.resource == it.resource)
+        })
+    }
+
     /// The resources that are still unavailable.
     pub fn unavailable(&self) -> impl Iterator<Item = &str> {
         self.outages.iter().filter(|outage| outage.is_ongoing()).map(|outage| outage.resource.as_str())

@@ -179,6 +179,11 @@ impl Incident {
             (Reason::NotRunning | Reason::NoPrimary, Some(id), Some(detail)) => format!("{id}: {detail}"),
             _ => it.to_string(),
         }));
+        let is_named = |failure: &Failure| {
+            self.further_problems()
+                .any(|it| it.resource.as_ref() == Some(&failure.resource) && it.detail.is_some())
+        };
+        parts.extend(self.failed_recovery().filter(|it| !is_named(it)).map(Failure::to_string));
         parts.extend(self.remarks());
         if self.outages.iter().all(|it| self.bound(&it.resource) == Bound::AtLeast) {
             parts.extend(self.unknown_time(now_ms));

@@ -153,6 +153,10 @@ impl Row {
         let failed = incident.fencing.iter().filter(|it| it.fenced_by.is_none() && it.failed_attempts > 0);
         let mut keys: BTreeSet<String> = failed.map(|it| format!("fencing {}", it.node)).collect();
 
+        let stuck =
+            incident.failed_recovery().filter(|it| incident.unavailable().any(|id| id == it.resource));
+        keys.extend(stuck.map(|it| format!("recovery {}", it.resource)));
+
         // During an outage, lesser faults wait for the message that the services work again.
         if incident.severity() == Severity::Warning {
             keys.extend(

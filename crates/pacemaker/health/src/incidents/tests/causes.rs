@@ -49,3 +49,19 @@ fn a_failed_probe_is_an_incident_only_if_it_interrupts_the_service() {
     assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
     assert_eq!(dc.last_news(), "a runs on n1 after 12 s of downtime; cause: probe of a failed on n2: no SAN");
 }
+
+#[test]
+fn a_recovery_that_fails_after_the_alert_is_sent_once_and_named_at_the_end() {
+    let mut dc = Dc::new(Options::default());
+    dc.note(operation("a", "monitor", "n1", Some("dead")));
+    assert_eq!(dc.run(&down(), 10), [Critical]);
+
+    dc.note(operation("a", "start", "n1", Some("no login")));
+    assert_eq!(dc.run(&down(), 10), [Critical]);
+    assert!(dc.last_news().ends_with("start of a failed on n1: no login"));
+
+    dc.note(operation("a", "start", "n2", Some("no login")));
+    assert_eq!(dc.run(&down(), 10), []);
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+    assert!(dc.last_news().ends_with("start of a failed on n2: no login"));
+}
