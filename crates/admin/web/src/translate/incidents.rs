@@ -146,8 +146,7 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
     }
     parts.extend(incident.waits.iter().take(NAMED_MAX).map(Wait::spanish));
     parts.extend(incident.further_problems().take(NAMED_MAX).map(Translate::spanish));
-    let had_no_quorum =
-        matches!(incident.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. });
+    let had_no_quorum = incident.had_no_quorum();
     if incident.state == State::Resolved && had_no_quorum {
         parts.push("ha vuelto el quórum".into());
     }

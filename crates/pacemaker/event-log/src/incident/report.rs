@@ -173,6 +173,7 @@ impl Incident {
         {
             parts.push(format!("no longer missing: {}", nodes.join(", ")));
         }
+        parts.extend(self.absence());
         let further = self.further_problems().filter(|it| !it.is_missing_node());
         parts.extend(further.take(NAMED_MAX).map(|it| match (&it.reason, &it.resource, &it.detail) {
             // The first sentence has said that the service is down.
@@ -354,10 +355,7 @@ impl Incident {
                 parts.extend(self.sentence(|it| self.is_down_again(it), "was", "were", DOWN_AGAIN));
             }
         }
-        if self.state == State::Resolved && !self.absent_nodes.is_empty() {
-            let nodes: Vec<&str> = self.absent_nodes.iter().map(String::as_str).collect();
-            parts.push(subject(&nodes, "has", "have") + " not rejoined");
-        }
+        parts.extend(self.absence());
         if self.state == State::Resolved {
             parts.extend(self.unknown_time(now_ms));
         }
@@ -367,8 +365,17 @@ impl Incident {
         parts.join("; ")
     }
 
-    fn had_no_quorum(&self) -> bool {
+    fn absence(&self) -> Option<String> {
+        let nodes: Vec<&str> = self.absent_nodes.iter().map(String::as_str).collect();
+        (self.state == State::Resolved && !nodes.is_empty())
+            .then(|| subject(&nodes, "has", "have") + " not rejoined")
+    }
+
+    /// Whether it began with a loss of quorum, or with a start without quorum.
+    #[must_use]
+    pub fn had_no_quorum(&self) -> bool {
         matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. })
+            || self.cause.as_ref().is_some_and(|it| it.reason == Reason::NoQuorum)
     }
 
     /// A sentence about the resources whose outages are selected.

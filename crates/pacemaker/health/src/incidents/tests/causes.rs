@@ -65,3 +65,20 @@ fn a_recovery_that_fails_after_the_alert_is_sent_once_and_named_at_the_end() {
     assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
     assert!(dc.last_news().ends_with("start of a failed on n2: no login"));
 }
+
+#[test]
+fn the_message_after_a_silence_says_that_the_node_is_still_missing() {
+    let mut dc = Dc::new(Options::default());
+    dc.note(loss());
+    dc.run(&pair(ALONE), 5);
+    dc.run(&with_property(&pair(ALONE), "relevo-silenced-warnings", "node:n2"), 5);
+    assert!(dc.last_news().ends_with("n2 has not rejoined"));
+}
+
+#[test]
+fn a_start_without_quorum_ends_with_its_return() {
+    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
+    incident.cause = Some(crate::Problem::new(crate::Level::Down, crate::Reason::NoQuorum));
+    incident.end(State::Resolved, 0);
+    assert_eq!(incident.outcome(0), "quorum has returned");
+}
