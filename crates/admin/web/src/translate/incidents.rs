@@ -187,6 +187,9 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
             }));
         }
     }
+    if let Some(id) = incident.concurrent_outage.as_ref().filter(|_| !incident.outages.is_empty()) {
+        parts.push(format!("el incidente {id} registra otra interrupción"));
+    }
     if incident.state == State::Resolved && !incident.absent_nodes.is_empty() {
         parts.push(format!("aún fuera del clúster: {}", incident.absent_nodes.join(", ")));
     }

@@ -65,7 +65,8 @@ pub struct Incident {
     /// Its unavailable services that the cluster may not recover, because they are not managed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmanaged: Vec<String>,
-    /// The id of the first other incident that had an outage while this one was open and had none.
+    /// The id of the first other incident that had an outage while this one was open. Once this one has outages of its own, only
+    /// those of the same services count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concurrent_outage: Option<String>,
     /// The indexes of its entries in the list given to [`locate`], in ascending order.

@@ -160,6 +160,7 @@ impl Incident {
         }
 
         let mut parts = self.services_now(now_ms);
+        parts.extend(self.further_outage());
         let title = self.title();
         parts.push(if self.is_open() { title } else { format!("cause: {title}") });
         parts.extend(
@@ -228,6 +229,8 @@ impl Incident {
             )
         };
 
+        let scope = if self.further_outage().is_some() { " in this incident" } else { "" };
+
         let mut sets: BTreeMap<_, (u64, Vec<String>)> = BTreeMap::new();
         for (id, place) in &self.places {
             let nodes = place.nodes.join(", ");
@@ -245,7 +248,7 @@ impl Incident {
                     (2, "runs", "run", format!("on {nodes} after an unknown downtime"))
                 }
                 Some(it) if !it.is_unobserved => {
-                    (2, "runs", "run", format!("on {nodes} after {} of downtime", downtime(id)))
+                    (2, "runs", "run", format!("on {nodes} after {} of downtime{scope}", downtime(id)))
                 }
                 _ => (3, "runs", "run", format!("on {nodes}")),
             };
@@ -355,6 +358,7 @@ impl Incident {
                 parts.extend(self.sentence(|it| self.is_down_again(it), "was", "were", DOWN_AGAIN));
             }
         }
+        parts.extend(self.further_outage());
         parts.extend(self.absence());
         if self.state == State::Resolved {
             parts.extend(self.unknown_time(now_ms));
@@ -363,6 +367,11 @@ impl Incident {
             parts.push("not yet healthy again".into());
         }
         parts.join("; ")
+    }
+
+    fn further_outage(&self) -> Option<String> {
+        let id = self.concurrent_outage.as_ref().filter(|_| !self.outages.is_empty())?;
+        Some(format!("another outage is recorded in incident {id}"))
     }
 
     fn absence(&self) -> Option<String> {

@@ -132,15 +132,18 @@ impl Keeper {
         });
     }
 
-    /// An outage during a warning has its own row. The warning must not end by saying that there was no downtime.
+    /// An outage during a warning has its own row. The warning refers to it, so that its own downtime does not pass for the total.
     fn link_concurrent_outage(&self, rows: &mut [Row]) {
-        let has_outage = |row: &&Row| {
-            self.outages.interruptions().any(|it| row.claims.contains(&outage_claim(&it.resource)))
-        };
-        let Some(id) = rows.iter().find(has_outage).map(|row| row.incident.id.clone()) else { return };
+        for outage in self.outages.interruptions() {
+            let claim = outage_claim(&outage.resource);
+            let Some(owner) = rows.iter().find(|row| row.claims.contains(&claim)) else { continue };
+            let id = owner.incident.id.clone();
 
-        for row in rows.iter_mut().filter(|row| row.incident.outages.is_empty() && row.incident.id != id) {
-            row.incident.concurrent_outage.get_or_insert_with(|| id.clone());
+            for row in rows.iter_mut().filter(|row| !row.claims.contains(&claim)) {
+                if row.incident.outages.is_empty() || has_interrupted(row, &outage.resource) {
+                    row.incident.concurrent_outage.get_or_insert_with(|| id.clone());
+                }
+            }
         }
     }
 

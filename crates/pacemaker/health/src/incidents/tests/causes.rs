@@ -82,3 +82,18 @@ fn a_start_without_quorum_ends_with_its_return() {
     incident.end(State::Resolved, 0);
     assert_eq!(incident.outcome(0), "quorum has returned");
 }
+
+#[test]
+fn a_warning_with_downtime_refers_to_a_later_outage_of_its_service() {
+    let banned = cib(&primitive("a", ""), &ban("n2").replace("ban-", "cli-ban-"), HEALTHY);
+    let mut dc = Dc::new(Options::default());
+    assert_eq!(dc.run(&down(), 10), [Critical]);
+    assert_eq!(dc.run(&banned, 30), [Warning]);
+    assert!(!dc.last_news().contains("another outage"));
+
+    assert_eq!(dc.run(&down(), 30), [Critical]);
+    let reference = format!("another outage is recorded in incident {}", dc.sent[2].row.incident.id);
+    dc.run(&banned, 30);
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+    assert!(dc.last_news().contains(&format!("10 s of downtime in this incident; {reference}")));
+}

@@ -725,7 +725,13 @@ fn a_service_that_is_down_in_a_newer_incident_is_not_called_recovered() {
 
     assert_eq!(dc.run(&down(), 10), [Info]);
     let outcome = dc.sent.last().unwrap().row.incident.outcome(dc.now.wall_ms);
-    assert_eq!(outcome, "a was out of service again when this incident ended");
+    let newer = &dc.incidents.table().rows[1].incident.id;
+    assert_eq!(
+        outcome,
+        format!(
+            "a was out of service again when this incident ended; another outage is recorded in incident {newer}"
+        )
+    );
     assert!(dc.last_news().starts_with(&outcome));
 }
 
