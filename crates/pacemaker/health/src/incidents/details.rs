@@ -307,6 +307,24 @@ fn fencing<'a>(incident: &'a mut Incident, node: &str, cause: FenceCause) -> &'a
     &mut all[index]
 }
 
+/// The results of fencing go to the row of the lost node. This copies them to later rows whose recovery needs the same fencing.
+pub(super) fn share_failed_fencing(rows: &mut [Row]) {
+    let mut failed: Vec<Fencing> = Vec::new();
+    for row in rows {
+        for record in row.incident.fencing.iter_mut().filter(|it| it.fenced_by.is_none()) {
+            if let Some(original) = failed
+                .iter()
+                .find(|it| it.node == record.node && it.failed_attempts >= record.failed_attempts)
+            {
+                record.clone_from(original);
+            }
+        }
+
+        let is_original = |it: &&Fencing| it.failed_attempts > 0 && row.has(&Subject::Node(it.node.clone()));
+        failed.extend(row.incident.fencing.iter().filter(is_original).cloned());
+    }
+}
+
 /// Fills in what follows from an incident's problems and from the present health.
 pub(super) fn summarise(incident: &mut Incident, health: &Health) {
     incident.problems.truncate(LISTED_MAX);
@@ -324,6 +342,19 @@ pub(super) fn summarise(incident: &mut Incident, health: &Health) {
                 incident.waits.push(Wait::Stop { resource, node });
             }
             _ => {}
+        }
+    }
+
+    // An unclean node also blocks this recovery if its loss is another incident.
+    let unclean = health.problems.iter().filter(|it| it.reason == Reason::NodeUnclean);
+    for node in unclean.filter_map(|it| it.node.as_ref()) {
+        let has_failed = incident
+            .fencing
+            .iter()
+            .any(|it| it.node == *node && it.fenced_by.is_none() && it.failed_attempts > 0);
+        let wait = Wait::Fencing { node: node.clone() };
+        if has_failed && incident.unavailable().next().is_some() && !incident.waits.contains(&wait) {
+            incident.waits.push(wait);
         }
     }
 

@@ -110,6 +110,7 @@ impl Keeper {
             }
         }
         self.claim_side_effects(rows, health, now_ms);
+        details::share_failed_fencing(rows);
 
         let claimed: BTreeSet<Claim> = rows.iter().flat_map(|row| row.claims.clone()).collect();
         for row in rows.iter_mut().rev() {

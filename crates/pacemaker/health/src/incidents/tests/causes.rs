@@ -97,3 +97,30 @@ fn a_warning_with_downtime_refers_to_a_later_outage_of_its_service() {
     assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
     assert!(dc.last_news().contains(&format!("10 s of downtime in this incident; {reference}")));
 }
+
+#[test]
+fn an_outage_names_the_failed_fencing_of_a_node_that_was_lost_before() {
+    let fenced = |failure: Option<&str>| {
+        entry(json!({"event": "fenced", "node": "n2", "action": "reboot", "by": "n1", "failure": failure}))
+    };
+    let mut dc = Dc::new(Options::default());
+    dc.note(loss());
+    dc.note(fenced(Some("jammed")));
+    assert_eq!(dc.run(&pair(ALONE), 20), [Warning]);
+
+    dc.note(operation("a", "monitor", "n1", Some("dead")));
+    dc.note(entry(json!({
+        "event": "decided", "occasion": {"kind": "failure"},
+        "actions": [{"verb": "fence", "subject": "n2", "reason": "lost"}, {"verb": "recover", "subject": "a"}],
+    })));
+    let mut blocked = health(&pair(["", "offline"]), &dc.log);
+    blocked.problems.iter_mut().find(|it| it.is_missing_node()).unwrap().reason = crate::Reason::NodeUnclean;
+    dc.incidents.handle_health(dc.now, Some(blocked));
+    assert_eq!(dc.wait(10), [Critical]);
+    assert!(dc.last_news().contains("fencing of n2 failed: jammed; waiting for the fencing of n2"));
+    assert!(dc.sent[1].row.incident.next_steps()[0].starts_with("fix the fence device"));
+
+    dc.note(fenced(None));
+    assert_eq!(dc.run(&pair(ALONE), 10), [Info]);
+    assert!(dc.last_news().contains("n2 was fenced"));
+}
