@@ -51,6 +51,9 @@ pub struct Health {
     /// The nodes that an administrator has put in standby or maintenance.
     #[serde(skip)]
     pub withdrawn_nodes: BTreeSet<String>,
+    /// The nodes that are online and shutting down.
+    #[serde(skip)]
+    pub(crate) leaving_nodes: BTreeSet<String>,
     #[serde(skip)]
     pub relations: Relations,
 }

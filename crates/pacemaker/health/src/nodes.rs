@@ -28,6 +28,9 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
         if (own.standby && !own.standby_on_fail) || own.maintenance {
             health.withdrawn_nodes.insert(name.to_string());
         }
+        if own.online && own.shutting_down {
+            health.leaving_nodes.insert(name.to_string());
+        }
 
         found.extend(missing(state, node, facts, health.withdrawn_nodes.contains(name)));
         if own.online {

@@ -579,24 +579,26 @@ fn outage_claim(resource: &str) -> Claim {
     Claim::new(Subject::Resource(resource.into()), Severity::Critical)
 }
 
-/// Whether the loss of a node or of quorum keeps the health from showing a fault, which must not count as its repair.
+/// Whether the absence of a node or of quorum keeps the health from showing a fault, which must not count as its repair.
 fn is_hidden(problem: &Problem, health: &Health) -> bool {
-    let is_lost = |node: &String| {
-        health
-            .problems
-            .iter()
-            .any(|it| it.is_missing_node() && it.origin == Origin::Fault && it.node.as_ref() == Some(node))
+    let is_away = |node: &String| {
+        let absence =
+            health.problems.iter().find(|it| it.is_missing_node() && it.node.as_ref() == Some(node));
+        if health.withdrawn_nodes.contains(node) {
+            return absence.is_some_and(|it| it.origin == Origin::Fault);
+        }
+        absence.is_some() || health.leaving_nodes.contains(node)
     };
-    let is_on_lost_node = problem.node.as_ref().is_some_and(is_lost);
+    let is_on_absent_node = problem.node.as_ref().is_some_and(is_away);
     match &problem.reason {
         _ if problem.level > Level::Degraded => false,
         Reason::LastVote => !health.has_quorum(),
-        Reason::LinkDown { peer, .. } => is_on_lost_node || is_lost(peer),
+        Reason::LinkDown { peer, .. } => is_on_absent_node || is_away(peer),
         Reason::CheckFailed { .. }
         | Reason::DiskFull { .. }
         | Reason::MissingInstances { .. }
         | Reason::NodeUnhealthy
-        | Reason::NoFailover => is_on_lost_node,
+        | Reason::NoFailover => is_on_absent_node,
         _ => false,
     }
 }

@@ -124,3 +124,17 @@ fn an_outage_names_the_failed_fencing_of_a_node_that_was_lost_before() {
     assert_eq!(dc.run(&pair(ALONE), 10), [Info]);
     assert!(dc.last_news().contains("n2 was fenced"));
 }
+
+#[test]
+fn shutting_a_node_down_does_not_repair_its_fault() {
+    let mut dc = Dc::new(Options::default());
+    let mut faulty = health(&pair(HEALTHY), &[]);
+    faulty.problems.push(crate::Problem::new(crate::Level::Degraded, crate::Reason::NoFailover).on("n2"));
+    faulty.problems[0].resource = Some("a".into());
+    dc.incidents.handle_health(dc.now, Some(faulty));
+    assert_eq!(dc.wait(30), [Warning]);
+
+    dc.note(Entry::new(0, Event::Left { node: "n2".into() }));
+    assert_eq!(dc.run(&pair(ALONE), 60), []);
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+}
