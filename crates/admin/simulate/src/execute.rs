@@ -3,12 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
-use base::leading_int;
-use cib_model::text::{Table, parse_int, parse_uint};
-use scheduler::ClusterState;
+use base::{Score, Task};
+use cib_model::text::{Table, op_key, parse_int, parse_uint};
+use controller::history;
 use xml::{Document, Element};
 
-use crate::fake::{Agent, Fake, Outcome};
+use crate::fake::{self, Fake};
+use crate::inject::ResultSpec;
 use crate::record::Record;
 
 /// The priority of actions that run even after a failure.
@@ -40,14 +41,8 @@ struct Plan<'a> {
 }
 
 /// Executes the graph; `fail`: operations that fail, as `RSC_TASK_INTERVAL@NODE=EXITCODE`.
-pub fn execute(
-    graph: &Document,
-    cluster: &ClusterState,
-    cib: &mut Fake,
-    fail: &[String],
-    when_s: i64,
-) -> Executed {
-    let mut run = Run { cluster, cib, fail, when_s, graph, out: Executed::default(), aborted: false };
+pub fn execute(graph: &Document, cib: &mut Fake, fail: &[String], when_s: i64) -> Executed {
+    let mut run = Run { cib, fail, when_s, graph, out: Executed::default(), aborted: false };
     run.run(plan(graph));
     run.out
 }
@@ -71,7 +66,6 @@ fn plan(graph: &Document) -> Plan<'_> {
 }
 
 struct Run<'a> {
-    cluster: &'a ClusterState,
     cib: &'a mut Fake,
     fail: &'a [String],
     when_s: i64,
@@ -153,97 +147,84 @@ impl<'a> Run<'a> {
     }
 
     fn fence(&mut self, action: Element<'a>) {
-        let target = action.attr("on_node").unwrap_or("");
-        let attributes = action.child("attributes");
-        let op = attributes.and_then(|a| a.attr("CRM_meta_stonith_action")).unwrap_or("(null)");
-        self.say("fencing_action", format!("Fencing {target} ({op})"), &[("target", target), ("op", op)]);
-        if !op.eq_ignore_ascii_case("on") {
-            self.cib.fence(target);
+        let node = action.attr("on_node").unwrap_or_default();
+        let parameters = parameters(action);
+        let power = parameters.get("CRM_meta_stonith_action").unwrap_or_default();
+        self.say("fencing_action", format!("Fencing {node} ({power})"), &[("target", node), ("op", power)]);
+        if power != "on" {
+            self.cib.fence(node);
         }
     }
 
+    /// Returns whether the action has failed.
     fn resource_action(&mut self, action: Element<'a>, task: &str) -> bool {
-        let Some(primitive) = action.child("primitive") else { return false };
-        let Some(config_id) = primitive.attr("id") else { return false };
-        let node = action.attr("on_node").unwrap_or("");
-        let long = primitive.attr("long-id").filter(|l| self.cluster.find(l).is_some());
-        let rsc = long.filter(|_| self.cluster.find(config_id).is_none()).unwrap_or(config_id);
-        if matches!(task, "delete" | "meta-data") {
-            let attrs = [("resource", rsc), ("op", task), ("node", node)];
-            self.say("rsc_action", format!("Resource action: {rsc:<15} {task} on {node}"), &attrs);
+        let Some((primitive, node)) = action.child("primitive").zip(action.attr("on_node")) else {
             return false;
+        };
+        let parameters = parameters(action);
+        let interval_ms = parse_uint(parameters.get("CRM_meta_interval"));
+        let state = self.cib.node_state(node);
+
+        // Old versions recorded anonymous instances with their numbers.
+        let id = primitive.attr("id").unwrap_or_default();
+        let long_id = primitive.attr("long-id").unwrap_or(id);
+        let is_recorded_plainly = action.attr("operation_key") == Some(&op_key(id, task, interval_ms));
+        let name =
+            if !is_recorded_plainly && self.cib.history(state, long_id).is_some() { long_id } else { id };
+        self.announce(name, task, interval_ms, node);
+
+        let agent = ["class", "provider", "type"].map(|part| primitive.attr(part));
+        let mut result = fake::success(name, agent, task.into(), interval_ms, self.when_s);
+        result.target_rc =
+            parameters.get("CRM_meta_op_target_rc").and_then(|text| text.parse().ok()).unwrap_or(0);
+        result.rc = result.target_rc;
+        result.digests.all = history::parameters_digest(
+            parameters.iter().map(|(name, value)| (name.as_str(), value.as_str())),
+            interval_ms.into(),
+        );
+        let [source, target] = ["CRM_meta_migrate_source", "CRM_meta_migrate_target"]
+            .map(|name| parameters.get(name).map(str::to_string));
+        result.migration = source.zip(target);
+
+        let mut requests = self.fail.iter().filter_map(|spec| ResultSpec::parse(spec).ok());
+        let request = requests.find(|spec| {
+            spec.node.eq_ignore_ascii_case(node)
+                && [id, long_id].iter().any(|name| op_key(name, task, interval_ms) == spec.key)
+        });
+        if let Some(request) = &request {
+            result.rc = request.exit;
+            result.exit_reason = "User-injected result".to_string();
+            let number = action.attr("id").unwrap_or_default();
+            self.out
+                .records
+                .push(Record::notice(format!("Pretending action {number} failed with rc={}", result.rc)));
+            let offset = self.graph.root_element().attr("failed-start-offset").unwrap_or("INFINITY");
+            self.out.records.extend(self.cib.inject(node, result, offset.parse() == Ok(Score::INFINITY)));
+            return true;
         }
-        let params = parameters(action);
-        let param = |name: &str| params.get(name);
-        let interval_ms = parse_uint(param("CRM_meta_interval"));
-        let target = param("CRM_meta_op_target_rc").and_then(parse_int).unwrap_or(0) as i32;
-        let text = |name: &str| primitive.attr(name).map(str::to_string);
-        let agent = Agent { class: text("class"), provider: text("provider"), kind: text("type") };
-        let id = action.attr("router_node").map_or(action.attr("on_node_uuid"), |_| Some(node));
-        let state = self.cib.node_state(node, id);
-        let Some(history) = self.cib.history(state, rsc, config_id, &agent) else { return false };
-        let interval = if interval_ms == 0 { String::new() } else { format!("={interval_ms}") };
-        let text = format!("Resource action: {rsc:<15} {task}{interval} on {node}");
-        let mut record = Record::new("rsc_action", text, &[("resource", rsc), ("op", task), ("node", node)]);
+
+        match result.operation {
+            Task::Cancel => self.cib.cancel(
+                state,
+                name,
+                parameters.get("CRM_meta_operation").unwrap_or_default(),
+                interval_ms,
+            ),
+            Task::Notify | Task::Delete => {}
+            _ => self.cib.write(state, result),
+        }
+        false
+    }
+
+    fn announce(&mut self, resource: &str, task: &str, interval_ms: u32, node: &str) {
+        let interval = interval_ms.to_string();
+        let mut attrs = vec![("resource", resource), ("op", task), ("node", node)];
+        let mut operation = task.to_string();
         if interval_ms > 0 {
-            record = record.with("interval", interval_ms.to_string());
+            attrs.push(("interval", &interval));
+            operation = format!("{task}={interval}");
         }
-        self.out.records.push(record);
-        let mut outcome = Outcome {
-            rsc: config_id.to_string(),
-            task: task.to_string(),
-            interval_ms,
-            node: node.to_string(),
-            exit: target,
-            target,
-            reason: "User-injected result",
-            when_s: self.when_s,
-            params,
-        };
-        let failure = self.wanted_failure(rsc, &outcome);
-        if let Some((name, exit)) = &failure {
-            outcome.exit = *exit;
-            let text = format!("Pretending action {} failed with rc={exit}", action.attr("id").unwrap_or(""));
-            self.say("", text, &[]);
-            let counted = Outcome { rsc: name.clone(), ..outcome.clone() };
-            let fatal = self.is_fatal(task);
-            let set = self.cib.count_failure(state, &counted, fatal);
-            self.out.records.extend(self.cib.attribute_records(state, &set));
-        }
-        self.cib.record(history, &outcome);
-        self.cib.commit();
-        failure.is_some()
-    }
-
-    fn is_fatal(&self, task: &str) -> bool {
-        let name = match task {
-            "start" => "failed-start-offset",
-            "stop" => "failed-stop-offset",
-            _ => return false,
-        };
-        let offset = self.graph.root_element().attr(name).unwrap_or("INFINITY");
-        offset.parse::<base::Score>() == Ok(base::Score::INFINITY)
-    }
-
-    /// The operation key and exit code of a requested failure of this operation.
-    fn wanted_failure(&mut self, rsc: &str, outcome: &Outcome) -> Option<(String, i32)> {
-        let matches = |spec: &str, name: &str| {
-            let start = format!("{name}_{}_{}@{}=", outcome.task, outcome.interval_ms, outcome.node);
-            spec.get(..start.len()).is_some_and(|s| s.eq_ignore_ascii_case(&start))
-        };
-        for spec in self.fail {
-            let Some(name) = [rsc, outcome.rsc.as_str()].into_iter().find(|name| matches(spec, name)) else {
-                continue;
-            };
-            match spec.split_once('=').and_then(|(_, code)| leading_int(code)) {
-                Some((code, _)) => return Some((name.to_string(), code as i32)),
-                None => self
-                    .out
-                    .errors
-                    .push(format!("Invalid failed operation '{spec}' (result code must be integer)")),
-            }
-        }
-        None
+        self.say("rsc_action", format!("Resource action: {resource:<15} {operation} on {node}"), &attrs);
     }
 }
 

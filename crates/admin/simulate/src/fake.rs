@@ -2,10 +2,11 @@
 
 use std::collections::HashMap;
 
-use base::leading_int;
+use base::{OcfExit, OpStatus, Score, Task};
 use cib_model::nvset::{self, NvPair, SetKind};
-use cib_model::text::{Table, op_key, parse_int};
-use scheduler::digest;
+use cib_model::status::{NodeState, ResourceHistory};
+use cib_model::text::parse_int;
+use controller::history;
 use xml::{Document, Element, NodeId};
 
 use crate::record::Record;
@@ -22,63 +23,45 @@ const OPTIONS: &str = "cib-bootstrap-options";
 /// The transition UUID of injected results.
 const FAKE_TRANSITION: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
-/// The exit code of a monitor that finds the resource stopped.
-const NOT_RUNNING: i32 = 7;
-
-/// Agent of a resource.
-#[derive(Debug, Clone, Default)]
-pub struct Agent {
-    pub class: Option<String>,
-    pub provider: Option<String>,
-    pub kind: Option<String>,
-}
-
-/// A simulated operation result.
-#[derive(Debug, Clone, Default)]
-pub struct Outcome {
-    pub rsc: String,
-    pub task: String,
-    pub interval_ms: u32,
-    pub node: String,
-    pub exit: i32,
-    pub target: i32,
-    /// The exit reason. Only injected results have one.
-    pub reason: &'static str,
-    /// Seconds since 1970.
-    pub when_s: i64,
-    pub params: Table,
+/// A successful result, without the details that [`Fake::write`] adds.
+pub fn success(
+    resource: &str,
+    agent: [Option<&str>; 3],
+    task: Task,
+    interval_ms: u32,
+    when_s: i64,
+) -> history::Record {
+    let [class, provider, kind] = agent.map(|part| part.map(str::to_string));
+    history::Record {
+        resource: resource.to_string(),
+        remote_node: None,
+        agent: (class.unwrap_or_default(), provider, kind.unwrap_or_default()),
+        operation: task,
+        interval_ms: interval_ms.into(),
+        transition_key: String::new(),
+        call_id: 0,
+        rc: 0,
+        target_rc: 0,
+        status: OpStatus::Done,
+        exit_reason: String::new(),
+        last_rc_change_s: when_s,
+        exec_ms: 0,
+        queue_ms: 0,
+        digests: history::Digests::default(),
+        migration: None,
+    }
 }
 
 /// The CIB.
 #[derive(Debug, Clone)]
 pub struct Fake {
     pub doc: Document,
-    /// Whether referenced nodes are added to the configuration. Upstream does that once a node has been brought up.
-    pub adds_nodes: bool,
+    /// The `<node_state>` elements, by the name of their node in lower case.
+    states: HashMap<String, NodeId>,
     /// Whether anything has changed since the version was last incremented.
     changed: bool,
     /// A cache of resource histories, by node state and resource.
     histories: HashMap<NodeId, HashMap<String, NodeId>>,
-    /// Duplicate histories in a node state: the list, the first history and the later one.
-    duplicates: Vec<(NodeId, NodeId, NodeId)>,
-}
-
-/// Histories of the same resource in the same list.
-fn duplicates(doc: &Document) -> Vec<(NodeId, NodeId, NodeId)> {
-    let mut out = Vec::new();
-    for list in doc.root_element().descendants().filter(|e| e.name() == "lrm_resources") {
-        let mut seen: HashMap<&str, NodeId> = HashMap::new();
-        for history in list.children() {
-            let Some(id) = history.attr("id") else { continue };
-            match seen.get(id) {
-                Some(first) => out.push((list.id(), *first, history.id())),
-                None => {
-                    seen.insert(id, history.id());
-                }
-            }
-        }
-    }
-    out
 }
 
 /// Makes a valid XML id: invalid characters become dots, and an invalid first character an underscore.
@@ -93,13 +76,7 @@ fn xml_id(text: &str) -> String {
 
 impl Fake {
     pub fn new(cib: &Document) -> Fake {
-        Fake {
-            doc: cib.clone(),
-            adds_nodes: false,
-            changed: false,
-            histories: HashMap::new(),
-            duplicates: duplicates(cib),
-        }
+        Fake { doc: cib.clone(), states: states_by_name(cib), changed: false, histories: HashMap::new() }
     }
 
     /// Counts the changes so far, if any, as one CIB update. Upstream passes each change to a file through the CIB manager's
@@ -142,26 +119,19 @@ impl Fake {
         self.doc.child(parent, name).unwrap_or_else(|| self.doc.append(parent, name))
     }
 
-    /// The state of a node, created if missing. The id of a Pacemaker Remote node is its name.
-    pub fn node_state(&mut self, name: &str, id: Option<&str>) -> NodeId {
-        if self.adds_nodes {
-            self.add_node(name);
-        }
+    /// The state of a node, created if missing.
+    pub fn node_state(&mut self, name: &str) -> NodeId {
         let status = self.section("status");
-        let states: Vec<NodeId> =
-            self.doc.element(status).children_named("node_state").map(Element::id).collect();
-        let by = |attr: &str, value: &str| {
-            let fits = |own: &str| own.eq_ignore_ascii_case(value);
-            states.iter().copied().find(|s| self.doc.attr(*s, attr).is_some_and(fits))
-        };
-        if let Some(found) = by("uname", name) {
-            return found;
+        let state = *self.states.entry(name.to_ascii_lowercase()).or_insert_with(|| {
+            // The ID of a Pacemaker Remote node is its name.
+            let configured = configured_nodes(&self.doc).find(|node| is_node(*node, name));
+            let id = configured.and_then(|node| node.attr("id")).unwrap_or(name).to_string();
+            self.doc.append_with(status, "node_state", &[("id", &id)])
+        });
+        if self.doc.attr(state, "uname").is_none() {
+            self.set(state, "uname", name);
+            self.commit();
         }
-        let id = id.map_or_else(|| self.node_id(name), str::to_string);
-        let found = by("id", &id);
-        let state = found.unwrap_or_else(|| self.doc.append_with(status, "node_state", &[("id", &id)]));
-        self.set(state, "uname", name);
-        self.commit();
         state
     }
 
@@ -178,15 +148,9 @@ impl Fake {
         self.commit_configuration();
     }
 
-    fn node_id(&self, name: &str) -> String {
-        let nodes = self.doc.root_element().path(&["configuration", "nodes"]);
-        let node = nodes.and_then(|n| n.children().find(|c| is_node(*c, name)));
-        node.and_then(|n| n.attr("id")).unwrap_or(name).to_string()
-    }
-
     /// Sets a node's cluster membership, controller membership and join state, and the origin of the update.
     fn set_state(&mut self, name: &str, [member, crmd, join]: [&str; 3], origin: &str) -> NodeId {
-        let state = self.node_state(name, None);
+        let state = self.node_state(name);
         for (attr, value) in [
             ("in_ccm", member),
             ("crmd", crmd),
@@ -201,6 +165,7 @@ impl Fake {
 
     /// Records that a node has joined.
     pub fn bring_up(&mut self, name: &str) {
+        self.add_node(name);
         self.set_state(name, ["true", "online", "member"], ORIGIN);
         self.commit();
     }
@@ -234,163 +199,102 @@ impl Fake {
         }
     }
 
-    /// The history of a resource on a node, created if missing.
-    pub fn history(&mut self, state: NodeId, rsc: &str, config_id: &str, agent: &Agent) -> Option<NodeId> {
-        let doc = &self.doc;
+    /// The history that a node has under this name.
+    pub fn history(&mut self, state: NodeId, name: &str) -> Option<NodeId> {
         let known = self.histories.entry(state).or_insert_with(|| {
-            let mut known = HashMap::new();
-            for entry in doc.element(state).descendants().filter(|e| e.name() == "lrm_resource") {
-                known.entry(entry.attr("id").unwrap_or("").to_string()).or_insert_with(|| entry.id());
-            }
-            known
+            let histories = NodeState::new(self.doc.element(state)).histories();
+            histories
+                .filter_map(|history| Some((history.id()?.to_string(), history.element().id())))
+                .collect()
         });
-        if let Some(found) = known.get(rsc).or_else(|| known.get(config_id)) {
-            return Some(*found);
-        }
-        let (class, kind) = (agent.class.as_deref()?, agent.kind.as_deref()?);
-        let id = self.doc.attr(state, "id").unwrap_or("").to_string();
-        let lrm = match self.doc.child(state, "lrm") {
-            Some(lrm) => lrm,
-            None => self.doc.append_with(state, "lrm", &[("id", &id)]),
-        };
+        known.get(name).copied()
+    }
+
+    fn add_history(&mut self, state: NodeId, name: &str) -> NodeId {
+        let id = self.doc.attr(state, "id").unwrap_or_default().to_string();
+        let lrm = self.entry(state, "lrm");
+        self.doc.set_attr(lrm, "id", &id);
         let list = self.entry(lrm, "lrm_resources");
-        let entry = self.doc.append_with(list, "lrm_resource", &[("id", config_id), ("class", class)]);
-        if let Some(provider) = &agent.provider {
-            self.doc.set_attr(entry, "provider", provider);
-        }
-        self.doc.set_attr(entry, "type", kind);
-        self.histories.entry(state).or_default().insert(config_id.to_string(), entry);
-        Some(entry)
+        let history = self.doc.append(list, "lrm_resource");
+        self.histories.entry(state).or_default().insert(name.to_string(), history);
+        history
     }
 
-    /// Writes a result into a resource's history.
-    pub fn record(&mut self, history: NodeId, outcome: &Outcome) {
-        self.changed = true;
-        let task = match outcome.task.as_str() {
-            "reload" | "reload-agent" => "start",
-            task => task,
-        };
-        let param = |name: &str| outcome.params.get(name).unwrap_or_default();
-        let failed = outcome.exit != outcome.target && task != "notify";
-        // As in upstream, migrations and successful operations have none.
-        let key = op_key(&outcome.rsc, task, outcome.interval_ms);
-        let ids = match task {
-            "notify" => {
-                let (kind, of) = (param("CRM_meta_notify_type"), param("CRM_meta_notify_operation"));
-                vec![cib_model::text::notify_key(&outcome.rsc, kind, of)]
-            }
-            "migrate_to" | "migrate_from" => vec![key.clone()],
-            _ if failed && outcome.interval_ms == 0 => {
-                vec![op_key(&outcome.rsc, "last_failure", 0), op_key(&outcome.rsc, "last", 0)]
-            }
-            _ if failed => vec![op_key(&outcome.rsc, "last_failure", 0)],
-            _ if outcome.interval_ms > 0 => vec![key.clone()],
-            _ => vec![op_key(&outcome.rsc, "last", 0)],
-        };
-        self.merge_duplicates(history);
+    /// Stores a result as the newest of its history, in the form in which a controller does.
+    pub fn write(&mut self, state: NodeId, mut result: history::Record) {
+        let history = self
+            .history(state, &result.resource)
+            .unwrap_or_else(|| self.add_history(state, &result.resource));
         let calls =
-            self.doc.element(history).children().filter_map(|op| op.attr("call-id").and_then(parse_int));
-        let call = calls.max().unwrap_or(0).max(0).saturating_add(1);
-        // With a duplicate, upstream finds neither history and restarts the call ids.
-        let call = if self.duplicates.iter().any(|(_, first, _)| *first == history) { 1 } else { call };
-        for id in ids {
-            let known =
-                self.doc.element(history).children().find(|op| op.attr("id") == Some(&id)).map(Element::id);
-            let op = known.unwrap_or_else(|| self.doc.append_with(history, "lrm_rsc_op", &[("id", &id)]));
-            self.fill(op, &key, task, call, outcome);
+            ResourceHistory::new(self.doc.element(history)).records().filter_map(|record| record.call_id());
+        result.call_id = i32::try_from(calls.fold(0, i64::max).saturating_add(1)).unwrap_or(i32::MAX);
+        result.transition_key = format!("{}:-1:{}:{FAKE_TRANSITION}", result.call_id, result.target_rc);
+
+        let update = result.to_xml(self.doc.attr(state, "uname").unwrap_or_default(), ORIGIN);
+        self.doc.remove_attr(history, "provider");
+        for (name, value) in update.root_element().attrs() {
+            self.doc.set_attr(history, name, value);
+        }
+        // Old versions kept a record for each operation, under other IDs.
+        self.remove_records(history, |record| {
+            let has_interval = u64::from(record.interval_ms()) == result.interval_ms;
+            let is_repeated = has_interval
+                && record.task().as_ref() == Some(&result.operation)
+                && record.exit() == record.expected_exit()
+                && !record.is_last_failure();
+            is_repeated || (record.is_pending() && (has_interval || result.interval_ms == 0))
+        });
+        for entry in update.root_element().children() {
+            self.remove_records(history, |record| record.id() == entry.attr("id"));
+            self.doc.import(history, &update, entry.id());
+        }
+        self.changed = true;
+        self.commit();
+    }
+
+    /// Removes the entry of a recurring operation.
+    pub fn cancel(&mut self, state: NodeId, resource: &str, task: &str, interval_ms: u32) {
+        if let Some(history) = self.history(state, resource) {
+            self.remove_records(history, |record| {
+                record.task() == Some(task.into())
+                    && record.interval_ms() == interval_ms
+                    && !record.is_last_failure()
+            });
+            self.commit();
         }
     }
 
-    /// Merges a duplicate history into the first one. Upstream has this effect because it writes back the whole node state.
-    fn merge_duplicates(&mut self, changed: NodeId) {
-        let list = self.doc.parent(changed);
-        for (_, first, later) in self.duplicates.clone().into_iter().filter(|(at, ..)| list == Some(*at)) {
-            self.merge(first, later);
-        }
-    }
-
-    fn merge(&mut self, into: NodeId, from: NodeId) {
-        let attrs: Vec<(String, String)> =
-            self.doc.attrs(from).map(|(name, value)| (name.to_string(), value.to_string())).collect();
-        for (name, value) in attrs {
-            self.doc.set_attr(into, &name, &value);
-        }
-        for child in self.doc.child_elements(from) {
-            let (name, id) = (self.doc.name(child), self.doc.attr(child, "id"));
-            let same = self.doc.element(into).children().find(|c| c.name() == name && c.attr("id") == id);
-            match same.map(Element::id) {
-                Some(same) => self.merge(same, child),
-                None => {
-                    self.doc.duplicate(into, child);
-                }
-            }
-        }
-    }
-
-    fn fill(&mut self, op: NodeId, key: &str, task: &str, call: i64, outcome: &Outcome) {
-        let transition = format!("{call}:-1:{}:{FAKE_TRANSITION}", outcome.target);
-        let exit = if task == "notify" { 0 } else { outcome.exit };
-        let when = outcome.when_s.to_string();
-        // Only a failure has a reason.
-        let migration = matches!(task, "migrate_to" | "migrate_from");
-        let reason = if exit == outcome.target || migration { "" } else { outcome.reason };
-        let values = [
-            ("operation_key", key.to_string()),
-            ("operation", task.to_string()),
-            ("crm-debug-origin", ORIGIN.to_string()),
-            ("crm_feature_set", base::CRM_FEATURE_SET.to_string()),
-            ("transition-key", transition.clone()),
-            ("transition-magic", format!("0:{exit};{transition}")),
-            ("exit-reason", reason.to_string()),
-            ("on_node", outcome.node.clone()),
-            ("call-id", call.to_string()),
-            ("rc-code", exit.to_string()),
-            ("op-status", "0".to_string()),
-            ("interval", outcome.interval_ms.to_string()),
-            ("last-rc-change", when),
-            ("exec-time", "0".to_string()),
-            ("queue-time", "0".to_string()),
-        ];
-        for (name, value) in values {
-            self.doc.set_attr(op, name, &value);
-        }
-        if migration {
-            for name in ["migrate_source", "migrate_target"] {
-                if let Some(value) = outcome.params.get(format!("CRM_meta_{name}").as_str()) {
-                    self.doc.set_attr(op, name, value);
-                }
-            }
-        }
-        if !outcome.params.is_empty() {
-            self.doc.set_attr(op, "op-digest", &digest::of_action(&outcome.params));
-        }
-    }
-
-    /// Increments the fail count. Returns the attributes that were set.
-    pub fn count_failure(
+    fn remove_records(
         &mut self,
-        state: NodeId,
-        outcome: &Outcome,
-        infinity: bool,
-    ) -> Vec<(String, String)> {
-        if outcome.exit == 0 || (outcome.exit == NOT_RUNNING && outcome.interval_ms == 0) {
-            return Vec::new();
+        history: NodeId,
+        is_obsolete: impl Fn(&cib_model::status::Record<'_>) -> bool,
+    ) {
+        let records = ResourceHistory::new(self.doc.element(history)).records().filter(is_obsolete);
+        for record in records.map(|record| record.element().id()).collect::<Vec<_>>() {
+            self.doc.remove(record);
+            self.changed = true;
         }
-        let name =
-            |prefix: &str| format!("{prefix}-{}#{}_{}", outcome.rsc, outcome.task, outcome.interval_ms);
-        let count = name("fail-count");
-        let known = self.doc.element(state).descendants().find(|e| e.attr("name") == Some(&count));
-        let known = known.and_then(|e| e.attr("value")).and_then(leading_int).map_or(0, |(n, _)| n);
-        let value = if infinity { "INFINITY".to_string() } else { known.saturating_add(1).to_string() };
-        let set = vec![(count, value), (name("last-failure"), outcome.when_s.to_string())];
-        for (name, value) in &set {
+    }
+
+    /// Stores a result that the user has chosen, with its failure attributes. Returns the descriptions of those.
+    pub fn inject(
+        &mut self,
+        node: &str,
+        result: history::Record,
+        start_failure_is_fatal: bool,
+    ) -> Vec<Record> {
+        let state = self.node_state(node);
+        let before = NodeState::new(self.doc.element(state));
+        let attributes = Penalty::of(&result, start_failure_is_fatal).attributes(&result, before);
+        self.write(state, result);
+        for (name, value) in &attributes {
             self.set_transient(state, name, value);
         }
-        set
+        self.attribute_records(state, &attributes)
     }
 
     /// Reports on attributes that were set.
-    pub fn attribute_records(&self, state: NodeId, set: &[(String, String)]) -> Vec<Record> {
+    fn attribute_records(&self, state: NodeId, set: &[(String, String)]) -> Vec<Record> {
         // Upstream prints the path within its own copy of the element.
         let (id, path) = (self.doc.attr(state, "id").unwrap_or(""), "/node_state");
         let record = |(name, value): &(String, String)| {
@@ -414,7 +318,7 @@ impl Fake {
         let block_id = self.doc.attr(block, "id").unwrap_or("").to_string();
         let pair_id = xml_id(&format!("{block_id}-{name}"));
         let pairs = self.doc.element(block).children();
-        let known = pairs.filter(|e| e.attr("id") == Some(&pair_id)).last().map(Element::id);
+        let known = pairs.filter(|e| e.attr("name") == Some(name)).last().map(Element::id);
         let pair = known.unwrap_or_else(|| {
             self.doc.append_with(block, NvPair::ELEMENT, &[("id", &pair_id), ("name", name)])
         });
@@ -454,4 +358,63 @@ impl Fake {
 /// Node names are compared without regard to case.
 fn is_node(node: Element<'_>, name: &str) -> bool {
     node.attr("uname").is_some_and(|own| own.eq_ignore_ascii_case(name))
+}
+
+fn configured_nodes(cib: &Document) -> impl Iterator<Item = Element<'_>> {
+    cib.root_element().path(&["configuration", "nodes"]).into_iter().flat_map(Element::children)
+}
+
+/// A state is found under its own name, and under the one that the configuration has for its ID.
+fn states_by_name(cib: &Document) -> HashMap<String, NodeId> {
+    let names: HashMap<_, _> =
+        configured_nodes(cib).filter_map(|node| node.attr("id").zip(node.attr("uname"))).collect();
+    let mut states = HashMap::new();
+    for state in
+        cib.root_element().child("status").into_iter().flat_map(|status| status.children_named("node_state"))
+    {
+        let configured = state.attr("id").and_then(|id| names.get(id).copied());
+        for name in state.attr("uname").or(state.attr("id")).into_iter().chain(configured) {
+            states.entry(name.to_ascii_lowercase()).or_insert(state.id());
+        }
+    }
+    states
+}
+
+/// What a result does to the fail count of its operation.
+enum Penalty {
+    None,
+    Counted,
+    Final,
+}
+
+impl Penalty {
+    fn of(result: &history::Record, start_failure_is_fatal: bool) -> Penalty {
+        match (&result.operation, result.interval_ms, OcfExit(result.rc)) {
+            (_, _, OcfExit::OK) | (_, 0, OcfExit::NOT_RUNNING) => Penalty::None,
+            (Task::Stop, ..) => Penalty::Final,
+            (Task::Start, ..) if start_failure_is_fatal => Penalty::Final,
+            _ => Penalty::Counted,
+        }
+    }
+
+    /// The node attributes that change, with their new values.
+    fn attributes(self, result: &history::Record, node: NodeState<'_>) -> Vec<(String, String)> {
+        let name =
+            |prefix| format!("{prefix}-{}#{}_{}", result.resource, result.operation, result.interval_ms);
+        let count = match self {
+            Penalty::None => return Vec::new(),
+            Penalty::Final => Score::INFINITY,
+            Penalty::Counted => {
+                Score::new(1)
+                    + node
+                        .attribute(&name("fail-count"))
+                        .and_then(|text| text.parse::<Score>().ok())
+                        .unwrap_or_default()
+            }
+        };
+        vec![
+            (name("fail-count"), count.to_string()),
+            (name("last-failure"), result.last_rc_change_s.to_string()),
+        ]
+    }
 }

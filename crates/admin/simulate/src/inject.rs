@@ -1,10 +1,11 @@
 //! Changes to the input that the user asks for.
 
-use base::{Task, leading_int};
+use base::leading_int;
 use cib_model::text::parse_op_key;
-use scheduler::ClusterState;
+use controller::history;
+use scheduler::{ClusterState, ResourceIdx};
 
-use crate::fake::{Agent, Fake, Outcome};
+use crate::fake::{self, Fake};
 use crate::record::Record;
 
 /// What to change before the scheduler runs.
@@ -40,15 +41,18 @@ impl Injections {
 
     /// Applies the changes. Returns their descriptions, and any errors.
     pub fn apply(&self, cib: &mut Fake, cluster: &ClusterState, when_s: i64) -> (Vec<Record>, Vec<String>) {
-        cib.adds_nodes = !self.node_up.is_empty();
         let (mut out, mut errors) = (self.apply_options(cib), Vec::new());
         out.extend(self.apply_nodes(cib));
         out.extend(self.apply_tickets(cib));
         for spec in &self.op_inject {
             let text = format!("Injecting {spec} into the configuration");
             out.push(Record::new("inject_spec", text, &[("spec", spec)]));
-            match inject_op(spec, cib, cluster, when_s) {
-                Ok(records) => out.extend(records),
+            match Incident::parse(spec, cluster) {
+                Ok(incident) => out.extend(cib.inject(
+                    incident.spec.node,
+                    incident.result(cluster, when_s),
+                    cluster.config.options.start_failure_is_fatal,
+                )),
                 Err(error) => errors.push(error.to_string()),
             }
         }
@@ -113,50 +117,66 @@ impl Injections {
     }
 }
 
-/// Writes the result of an operation, `RSC_TASK_INTERVAL@NODE=EXITCODE`, into the history.
-fn inject_op(
-    spec: &str,
-    cib: &mut Fake,
-    cluster: &ClusterState,
-    when_s: i64,
-) -> Result<Vec<Record>, InjectError> {
-    let (key, rest) = spec.split_once('@').ok_or_else(|| bad_spec(spec, 1))?;
-    let (node, code) = rest.split_once('=').ok_or_else(|| bad_spec(spec, 2))?;
-    let (exit, _) = leading_int(code).ok_or_else(|| bad_spec(spec, 2))?;
-    let (name, task, interval_ms) = parse_op_key(key).ok_or_else(|| bad_spec(spec, 3))?;
-    let rsc = cluster.find(name).ok_or_else(|| InjectError::UnknownResource(name.into()))?;
-    let r = cluster.resource(rsc).agent();
-    let text = |value: &Option<cib_model::text::Str>| value.as_ref().map(ToString::to_string);
-    let agent = Agent { class: text(&r.class), provider: text(&r.provider), kind: text(&r.kind) };
-    let state = cib.node_state(node, None);
-    let outcome = Outcome {
-        rsc: name.to_string(),
-        task: task.to_string(),
-        interval_ms,
-        node: node.to_string(),
-        exit: exit as i32,
-        reason: "Simulated action result",
-        when_s,
-        ..Outcome::default()
-    };
-    let infinity = match Task::from(task) {
-        Task::Stop => true,
-        Task::Start => cluster.config.options.start_failure_is_fatal,
-        _ => false,
-    };
-    let set = cib.count_failure(state, &outcome, infinity);
-    let records = cib.attribute_records(state, &set);
-    let id = cib.doc.attr(state, "id").unwrap_or("").to_string();
-    let history = cib
-        .history(state, name, name, &agent)
-        .ok_or_else(|| InjectError::NoHistory { resource: name.into(), node: id })?;
-    cib.record(history, &outcome);
-    cib.commit();
-    Ok(records)
+/// A requested result whose primitive exists. Whatever can be refused is refused before the CIB is touched.
+struct Incident<'a> {
+    spec: ResultSpec<'a>,
+    primitive: ResourceIdx,
+    name: &'a str,
+    task: base::Task,
+    interval_ms: u32,
+}
+
+impl<'a> Incident<'a> {
+    fn parse(text: &'a str, cluster: &ClusterState) -> Result<Incident<'a>, InjectError> {
+        let spec = ResultSpec::parse(text)?;
+        let (name, task, interval_ms) =
+            parse_op_key(spec.key).ok_or_else(|| InjectError::UnknownResource(spec.key.into()))?;
+        match cluster.find(name) {
+            Some(primitive) if cluster.resource(primitive).is_primitive() => {
+                Ok(Incident { spec, primitive, name, task: task.into(), interval_ms })
+            }
+            Some(_) => Err(InjectError::NoHistory { resource: name.into(), node: spec.node.into() }),
+            None => Err(InjectError::UnknownResource(name.into())),
+        }
+    }
+
+    /// It has the digest of the present configuration, so that the definition does not appear to have changed.
+    fn result(&self, cluster: &ClusterState, when_s: i64) -> history::Record {
+        let agent = cluster.resource(self.primitive).agent();
+        let agent = [&agent.class, &agent.provider, &agent.kind].map(Option::as_deref);
+        let node = cluster.config.node_named(self.spec.node);
+        let digest = node.map(|node| {
+            scheduler::digest::configured(cluster, self.primitive, node, &self.task, self.interval_ms)
+        });
+        history::Record {
+            rc: self.spec.exit,
+            exit_reason: "Simulated action result".to_string(),
+            digests: history::Digests { all: digest.unwrap_or_default(), ..history::Digests::default() },
+            ..fake::success(self.name, agent, self.task.clone(), self.interval_ms, when_s)
+        }
+    }
+}
+
+/// `RSC_TASK_INTERVAL@NODE=EXITCODE`.
+pub(crate) struct ResultSpec<'a> {
+    pub key: &'a str,
+    pub node: &'a str,
+    pub exit: i32,
+}
+
+impl<'a> ResultSpec<'a> {
+    pub fn parse(spec: &'a str) -> Result<ResultSpec<'a>, InjectError> {
+        let (key, rest) = spec.split_once('@').ok_or_else(|| bad_spec(spec, 1))?;
+        let (node, exit) = rest.split_once('=').ok_or_else(|| bad_spec(spec, 2))?;
+        let exit = leading_int(exit)
+            .and_then(|(exit, _)| i32::try_from(exit).ok())
+            .ok_or_else(|| bad_spec(spec, 2))?;
+        Ok(ResultSpec { key, node, exit })
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
-enum InjectError {
+pub(crate) enum InjectError {
     #[error("Invalid operation spec: {spec}.  Only found {found} fields")]
     Syntax { spec: String, found: usize },
     #[error("Invalid resource name: {0}")]

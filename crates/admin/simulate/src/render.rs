@@ -1,5 +1,7 @@
 //! Scores and utilization in upstream's layout. The labels that begin the lines are part of that format.
 
+use std::collections::HashSet;
+
 use scheduler::config::Kind;
 use scheduler::placement::Amounts;
 use scheduler::{ResourceIdx, Schedule};
@@ -15,17 +17,23 @@ pub fn details(schedule: &Schedule, request: &Request) -> Vec<Record> {
     let nodes = || {
         state.config.node_order.iter().copied().filter(|node| {
             request.utilization
-                && (state.node(*node).replica.is_none() || state.node(*node).is_cluster_node())
+                && (state.node(*node).replica.is_none()
+                    || !state.node_state(*node).capacity.is_empty()
+                    || state.node(*node).is_cluster_node())
         })
     };
-    let notes = schedule.notes().iter().filter(|_| !request.quiet);
-    let mut records: Vec<Record> = notes.map(Record::notice).collect();
+    let mut records = Vec::new();
     records.extend(nodes().map(|node| {
         capacity("Original", state.node_name(node), &Amounts::of(&state.node_state(node).capacity))
     }));
+    let mut shown = HashSet::new();
     for &index in placement.decision_order() {
         if request.scores {
-            add_scores(schedule, index, &mut records);
+            let unshown: Vec<_> =
+                state.config.lineage(index).filter(|resource| shown.insert(*resource)).collect();
+            for &resource in unshown.iter().rev() {
+                add_scores(schedule, resource, &mut records);
+            }
         }
         if let Some(node) = placement.node(index).filter(|_| request.utilization) {
             let (resource, node) = (state.resource(index), state.node_name(node));
@@ -48,12 +56,13 @@ fn add_scores(
     resource: ResourceIdx,
     records: &mut Vec<Record>,
 ) {
-    let (id, table) = (&*state.resource(resource).id, placement.scores(resource).scores());
-    let (label, scores) = match state.resource(resource).kind() {
-        Kind::Primitive => ("pcmk__primitive_assign", &placement.decision(resource).final_scores),
-        Kind::Group => ("pcmk__group_assign", table),
-        Kind::Clone => ("pcmk__clone_assign", table),
-        Kind::Bundle => ("pcmk__bundle_assign", table),
+    let id = state.resource(resource).id.as_str();
+    let scores = placement.scores(resource).scores();
+    let label = match state.resource(resource).kind() {
+        Kind::Primitive => "pcmk__primitive_assign",
+        Kind::Group => "pcmk__group_assign",
+        Kind::Clone => "pcmk__clone_assign",
+        Kind::Bundle => "pcmk__bundle_assign",
     };
     for &node in &state.config.node_order {
         let Some(score) = scores.get(node) else { continue };
@@ -65,11 +74,18 @@ fn add_scores(
             &[("function", label), ("node", node), ("score", &score), ("id", id)],
         ));
     }
-    for &instance in placement.children(resource) {
-        let Some(promotion) = &placement.decision(instance).promotion else { continue };
-        let (id, score) = (&*state.resource(instance).id, promotion.score.to_string());
+    if state.resource(resource).parent.is_some_and(|parent| state.resource(parent).is_promotable) {
+        let candidate = placement.candidate(resource);
+        // A blocked instance is active without being a candidate.
+        let blocked = state
+            .current_node(resource)
+            .filter(|_| !state.config.primitives(resource).all(|part| state.is_controlled(part)));
+        let standing = candidate
+            .map(|candidate| (candidate.node, candidate.score))
+            .or(blocked.map(|node| (node, base::Score::MINUS_INFINITY)));
+        let score = standing.map(|(_, score)| score).unwrap_or_default().to_string();
         let record = |text| Record::new("promotion_score", text, &[("id", id), ("score", &score)]);
-        records.push(match promotion.node.map(|node| state.node_name(node)) {
+        records.push(match standing.map(|(node, _)| state.node_name(node)) {
             Some(node) => record(format!("{id} promotion score on {node}: {score}")).with("node", node),
             None => record(format!("{id} promotion score (inactive): {score}")),
         });
@@ -84,12 +100,12 @@ fn capacity(label: &str, node: &str, amounts: &Amounts) -> Record {
 }
 
 fn with_amounts(mut record: Record, amounts: &Amounts) -> Record {
-    for (name, value) in amounts.listed() {
+    for (name, value) in amounts.iter() {
         record.text += &format!(" {name}={value}");
         let is_element_name = name.starts_with(|c: char| c.is_alphabetic() || c == '_')
             && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.'));
         if is_element_name {
-            record.inside.push((name.to_string(), value));
+            record.inside.push((name.to_string(), value.to_string()));
         }
     }
     record

@@ -157,7 +157,6 @@ pub fn run_shared(mut cib: Arc<Document>, request: &Request) -> Result<Run, sche
     if !request.quiet {
         run.current_status(&cluster, request);
     }
-    let mut adds_nodes = false;
     if request.injections.any() {
         let mut fake = Fake::new(&cib);
         let (records, errors) = request.injections.apply(&mut fake, &cluster, request.now_s);
@@ -168,7 +167,6 @@ pub fn run_shared(mut cib: Arc<Document>, request: &Request) -> Result<Run, sche
             // It leaves an empty line before what follows.
             true => Part::Notice(Item::List(None, Vec::new())),
         });
-        adds_nodes = fake.adds_nodes;
         cib = Arc::new(fake.doc);
         run.announce(request, date.as_ref());
         // Freeing the earlier state first lowers the peak of memory.
@@ -182,9 +180,7 @@ pub fn run_shared(mut cib: Arc<Document>, request: &Request) -> Result<Run, sche
     let schedule = Schedule::of(cluster);
     run.decision(&schedule, request);
     if request.simulate {
-        let mut fake = Fake::new(&cib);
-        fake.adds_nodes = adds_nodes;
-        run.execution(fake, &schedule, request);
+        run.execution(Fake::new(&cib), &schedule, request);
     }
     run.decided = Some(schedule);
     Ok(run)
@@ -236,7 +232,7 @@ impl Run {
     fn execution(&mut self, mut fake: Fake, schedule: &Schedule, request: &Request) {
         let graph = schedule.graph_xml();
         let Executed { records, errors, complete } =
-            execute(&graph, &schedule.state, &mut fake, &request.op_fail, request.now_s);
+            execute(&graph, &mut fake, &request.op_fail, request.now_s);
         self.errors.extend(errors);
         self.complete = complete;
         if request.quiet {

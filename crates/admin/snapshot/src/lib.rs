@@ -282,7 +282,6 @@ impl Snapshot {
         if !outside.omits_health
             || resources::wants_reasons(&snapshot.resources)
             || warnings::may_be_displaced(&snapshot)
-            || warnings::may_reach_colocation_limit(&snapshot)
         {
             let decision = schedule(cib.clone(), &options)?;
             let mut facts = outside.published.facts.clone();
@@ -291,7 +290,6 @@ impl Snapshot {
             resources::give_reasons(&mut snapshot.resources, &decision);
             resources::give_health(&mut snapshot.resources, &snapshot.health);
             of_placement = warnings::displaced(&decision);
-            of_placement.extend(warnings::colocation_limits(&decision));
         }
         snapshot.warnings = warnings::all(&snapshot, &cluster, &fencing);
         snapshot.warnings.extend(warnings::hazards(&cluster, outside.ring.as_ref()));

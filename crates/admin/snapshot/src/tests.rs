@@ -472,19 +472,3 @@ fn an_unmanaged_group_gives_one_warning() {
         warnings.iter().filter(|it| it.code() == "unmanaged").map(Warning::about).collect();
     assert_eq!(unmanaged, ["g"]);
 }
-
-#[test]
-fn a_set_with_too_many_chains_of_colocations_has_a_warning() {
-    let each =
-        |element: &str| (0..24).map(|number| format!("<{element} id='s{number}'/>")).collect::<String>();
-    let resources = each("primitive class='ocf' provider='pacemaker' type='Dummy'") + "</resources>";
-    let constraints = format!(
-        "<rsc_colocation id='c' score='-100'><resource_set id='set'>{}</resource_set></rsc_colocation></constraints>",
-        each("resource_ref")
-    );
-    let text = CIB.replace("</resources>", &resources).replace("</constraints>", &constraints);
-
-    let snapshot = Snapshot::new(&Arc::new(Document::parse(&text).unwrap()), &Outside::default()).unwrap();
-    let warnings = snapshot.warnings.iter().filter(|one| one.code() == "colocations" && one.is_for_status());
-    assert_eq!(warnings.map(Warning::about).collect::<Vec<_>>(), ["s0"]);
-}

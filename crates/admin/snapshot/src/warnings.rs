@@ -76,10 +76,6 @@ pub enum WarningKind {
         reason: String,
     },
     Displaced(Displaced),
-    /// The scheduler cannot follow all chains of colocations around this resource.
-    ColocationLimit {
-        resource: String,
-    },
     NotEnabledAtBoot {
         node: String,
     },
@@ -156,7 +152,6 @@ impl Warning {
             WarningKind::NotificationFailed { .. } => "notification",
             WarningKind::Displaced(_) => "displaced",
             WarningKind::NotEnabledAtBoot { .. } => "boot",
-            WarningKind::ColocationLimit { .. } => "colocations",
             WarningKind::LastVote => "last-vote",
             WarningKind::FenceRace => "fence-race",
             WarningKind::LostChanges(_) => "lost-changes",
@@ -178,7 +173,6 @@ impl Warning {
             | WarningKind::NotEnabledAtBoot { node } => node,
             WarningKind::LeftOver { resource, .. }
             | WarningKind::Blocked { resource }
-            | WarningKind::ColocationLimit { resource }
             | WarningKind::Unmanaged { resource }
             | WarningKind::Displaced(Displaced { resource, .. })
             | WarningKind::MissingAgent(MissingAgent { resource, .. })
@@ -298,9 +292,7 @@ impl fmt::Display for Warning {
                 write!(f, "The last notification to {target} could not be sent: {reason}")
             }
             WarningKind::Displaced(displaced) => displaced.fmt(f),
-            WarningKind::ColocationLimit { resource } => {
-                write!(f, "{resource}: {}", ReasonKind::ColocationLimit)
-            }
+
             WarningKind::NotEnabledAtBoot { node } => {
                 write!(f, "Cluster services are not enabled at boot on {node}")
             }
@@ -464,32 +456,6 @@ pub(crate) fn may_be_displaced(snapshot: &Snapshot) -> bool {
             Kind::Sets { of, .. } => of == "location",
             _ => false,
         })
-}
-
-/// Whether there are enough colocations to run the scheduler for [`colocation_limits`].
-pub(crate) fn may_reach_colocation_limit(snapshot: &Snapshot) -> bool {
-    /// Fewer links form far too few chains.
-    const LINKS_MIN: usize = 12;
-
-    let links = snapshot.constraints.iter().map(|constraint| match &constraint.kind {
-        Kind::Colocation { resource, with }
-            if [resource, with].iter().all(|side| snapshot.resource(&side.id).is_some()) =>
-        {
-            1
-        }
-        // A tag or set stands for any number of resources.
-        Kind::Colocation { .. } => LINKS_MIN,
-        Kind::Sets { of, .. } if of == "colocation" => LINKS_MIN,
-        _ => 0,
-    });
-    links.filter(|count| *count > 0).take(LINKS_MIN).sum::<usize>() >= LINKS_MIN
-}
-
-pub(crate) fn colocation_limits(decision: &Schedule) -> impl Iterator<Item = Warning> {
-    decision.placement.sets_at_colocation_limit().map(|leader| {
-        let resource = decision.state.resource(leader).id.to_string();
-        Warning::notice(WarningKind::ColocationLimit { resource }, Remedy::ShowConstraints)
-    })
 }
 
 /// The resources that are not on their preferred nodes, unless stickiness or a colocation keeps them away as configured,

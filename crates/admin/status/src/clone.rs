@@ -1,10 +1,10 @@
 //! Clones in the resource list (SD6 in `docs/internals/status.md`).
 
-use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use cib_model::text::numeric_cmp;
-use scheduler::placement::{ScoreTables, scores_from_history};
+
+use scheduler::observed::BanReason;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 use crate::tree::Item;
@@ -37,13 +37,7 @@ pub(crate) fn target_role(cluster: &ClusterState, clone: ResourceIdx) -> Option<
         .find_map(|resource| cluster.resource(resource).meta.get("target-role"))
 }
 
-/// `scores` is filled when the first clone needs it.
-pub(crate) fn clone(
-    cluster: &ClusterState,
-    clone: ResourceIdx,
-    show: &Show,
-    scores: &OnceCell<ScoreTables>,
-) -> Option<Item> {
+pub(crate) fn clone(cluster: &ClusterState, clone: ResourceIdx, show: &Show) -> Option<Item> {
     let resource = cluster.resource(clone);
     let unfiltered = Show { only_rscs: Vec::new(), ..show.clone() };
     let (mut in_full, mut promoted, mut started, mut stopped) =
@@ -71,8 +65,7 @@ pub(crate) fn clone(
     let mut lines = vec![name_list("Promoted", promoted), name_list(started_label, started)];
     let shows_stopped = show.inactive && !show.clone_detail;
     if shows_stopped && !resource.is_unique && has_room {
-        let scores = scores.get_or_init(|| scores_from_history(cluster));
-        let by_label = stopped_nodes(cluster, clone, scores, target, show);
+        let by_label = stopped_nodes(cluster, clone, target, show);
         lines.extend(by_label.into_iter().map(|(label, names)| name_list(&label, names)));
     } else if shows_stopped {
         lines.push(name_list("Stopped", stopped));
@@ -114,12 +107,24 @@ fn appearance(cluster: &ClusterState, instance: ResourceIdx, is_unique: bool, sh
 fn stopped_nodes<'a>(
     cluster: &'a ClusterState,
     clone: ResourceIdx,
-    scores: &ScoreTables,
+
     target: Option<Role>,
     show: &Show,
 ) -> BTreeMap<String, Vec<&'a str>> {
     let state = cluster.resource_state(clone);
-    let mut nodes: Vec<NodeIdx> = scores[clone].nodes().collect();
+    // The list ignores constraints. In an opt-in cluster, it therefore has only the nodes that the history mentions.
+    let is_mentioned = |node: &NodeIdx| {
+        let mut bans =
+            cluster.observed.bans.iter().filter(|ban| !matches!(ban.reason, BanReason::Threshold(_)));
+        bans.any(|ban| ban.resource == clone && ban.node.is_none_or(|banned| banned == *node))
+    };
+    let is_listed = |node: &NodeIdx| {
+        cluster.config.options.symmetric
+            && (cluster.node(*node).replica.is_none() || cluster.node(*node).is_listed)
+            && cluster.node(*node).connection.is_none_or(|connection| !cluster.resource(connection).is_orphan)
+    };
+    let mut nodes: Vec<NodeIdx> =
+        cluster.config.nodes.indices().filter(|node| is_listed(node) || is_mentioned(node)).collect();
     if nodes.is_empty() {
         nodes.extend(cluster.config.nodes.indices().filter(|node| state.known_on.contains(*node)));
     }

@@ -1,6 +1,5 @@
 //! The resource list, primitives and groups (SD3 to SD5 in `docs/internals/status.md`).
 
-use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use base::{ExitCode, Task};
@@ -23,14 +22,14 @@ pub(crate) fn list(cluster: &ClusterState, show: &Show) -> Option<Item> {
     let is_counted = show.brief && !show.by_node;
     let mut items =
         if is_counted { counts(cluster, &cluster.config.top_level, show, show.inactive) } else { Vec::new() };
-    let scores = OnceCell::new();
+
     for resource in filter::listed(cluster, show) {
         items.extend(match cluster.resource(resource).kind() {
             _ if !filter::is_in_scope(cluster, resource, show) => None,
             Kind::Primitive if is_counted => None,
             Kind::Primitive => primitive(cluster, resource, show),
             Kind::Group => group(cluster, resource, show),
-            Kind::Clone => clone::clone(cluster, resource, show, &scores),
+            Kind::Clone => clone::clone(cluster, resource, show),
             Kind::Bundle => bundle::bundle(cluster, resource, show),
         });
     }

@@ -15,6 +15,7 @@ pub enum Topic {
     AgentMissing,
     Boot,
     Clocks,
+    /// No warning has this topic any more, but a stored list or a script may name it.
     ColocationLimit,
     Degraded,
     Displaced,

@@ -438,30 +438,6 @@ pub fn meta_name(name: &str) -> Str {
     format!("CRM_meta_{}", name.replace('-', "_")).into()
 }
 
-/// Sorts exactly as upstream's merge sort does, even if the order is not total, because the result then affects scheduling.
-pub fn merge_sort<T: Copy>(list: &mut [T], cmp: &mut dyn FnMut(T, T) -> Ordering) {
-    let n = list.len();
-    if n < 2 {
-        return;
-    }
-    let (left, right) = list.split_at_mut(n / 2);
-    merge_sort(left, cmp);
-    merge_sort(right, cmp);
-    let mut merged = Vec::with_capacity(n);
-    let (mut l, mut r) = (left.iter().copied().peekable(), right.iter().copied().peekable());
-    while let (Some(&a), Some(&b)) = (l.peek(), r.peek()) {
-        if cmp(a, b) == Ordering::Greater {
-            merged.push(b);
-            r.next();
-        } else {
-            merged.push(a);
-            l.next();
-        }
-    }
-    merged.extend(l);
-    merged.extend(r);
-    list.copy_from_slice(&merged);
-}
 
 /// Formats a duration in suitable units.
 pub fn readable_interval(ms: u32) -> String {

@@ -92,7 +92,7 @@ fn dependents(schedule: &Schedule) -> BTreeMap<Goal, Vec<Goal>> {
 
     for pair in schedule.constraints.prerequisites() {
         if pair.iter().all(|(_, task)| matches!(task, Task::Start | Task::Promote)) {
-            let [first, then] = pair.map(|(resource, task)| goal(resource, *task == Task::Promote));
+            let [first, then] = pair.map(|(resource, task)| goal(resource, task == Task::Promote));
             add(first, then);
         }
     }

@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use event_log::decision::{Action, Decision, Occasion, Verb};
 use event_log::{Active, Attributes};
-use scheduler::actions::Detail;
-use scheduler::graph::{Change, Subject, SummaryLine};
+use scheduler::graph::{Change, Power, Subject, SummaryLine};
 use scheduler::observed::FenceReason;
 use scheduler::{ClusterState, ResourceIdx, Role, Schedule};
 
@@ -77,12 +76,11 @@ impl Decisions {
             // A resource that fails again needs the same actions again.
             if has_failure || !before.actions.contains(&key) {
                 actions.push(action);
-                subjects.push(line.subject);
+                subjects.push(&line.subject);
             }
             self.actions.insert(key);
         }
-        let fencing =
-            subjects.iter().zip(&actions).find(|(subject, _)| is_unannounced_fencing(schedule, **subject));
+        let fencing = subjects.iter().zip(&actions).find(|(subject, _)| is_unannounced_fencing(subject));
         let occasion = match (fencing, &before.inputs) {
             (Some((_, action)), _) => Occasion::Fencing {
                 node: action.subject.clone(),
@@ -137,10 +135,11 @@ fn action(schedule: &Schedule, line: &SummaryLine) -> Option<Action> {
     let name = |node| state.node_name(node).to_string();
     let reason = line.attrs.iter().find(|(name, _)| *name == "reason").map(|(_, text)| text.clone());
     let change = match line.subject {
-        Subject::Fencing(id) => {
-            let fencing = &schedule.actions()[id];
-            fencing.operation.fence_action().filter(|action| *action != "on")?;
-            let subject = name(fencing.node.filter(|node| !state.node(*node).is_guest())?);
+        Subject::Fencing { node, power, .. } if power == Power::On || state.node(node).is_guest() => {
+            return None;
+        }
+        Subject::Fencing { node, .. } => {
+            let subject = name(node);
             return Some(Action {
                 verb: Verb::Fence,
                 subject,
@@ -169,18 +168,14 @@ fn action(schedule: &Schedule, line: &SummaryLine) -> Option<Action> {
         // A recovery in place is the same action whether or not the summary repeats the node.
         to: change.destination.filter(|node| verb != Verb::Recover || Some(*node) != change.source).map(name),
         reason,
-        is_blocked: !schedule.actions()[change.action].is_runnable(),
+        is_blocked: change.is_blocked,
     })
 }
 
 /// Whether a node is fenced for a reason that is not the failure of a member or a resource, which has an entry already.
-fn is_unannounced_fencing(schedule: &Schedule, subject: Subject) -> bool {
+fn is_unannounced_fencing(subject: &Subject) -> bool {
     use FenceReason::{NeverSeen, PendingTooLong, Requested, TicketLost};
-    let Subject::Fencing(id) = subject else { return false };
-    matches!(
-        schedule.actions().detail(id),
-        Some(Detail::Fencing(fencing)) if matches!(fencing.reason, Some(NeverSeen | PendingTooLong | Requested | TicketLost))
-    )
+    matches!(subject, Subject::Fencing { reason: NeverSeen | PendingTooLong | Requested | TicketLost, .. })
 }
 
 /// Whether an administrator has asked for resources or nodes to stop. Whatever depends on them stops as intended.
@@ -198,13 +193,13 @@ fn is_requested(state: &ClusterState, summary: &[SummaryLine]) -> bool {
 }
 
 /// Whether one of the new actions takes away the last active or the last promoted instance of a service.
-fn strands_resource(state: &ClusterState, summary: &[SummaryLine], new: &[Subject]) -> bool {
-    let of_resource = |subject: Subject| match subject {
+fn strands_resource(state: &ClusterState, summary: &[SummaryLine], new: &[&Subject]) -> bool {
+    let of_resource = |subject: &Subject| match subject {
         Subject::Resource(change) => Some((change.resource, change.change)),
-        Subject::Fencing(_) => None,
+        Subject::Fencing { .. } => None,
     };
     let changes: BTreeMap<ResourceIdx, Change> =
-        summary.iter().filter_map(|line| of_resource(line.subject)).collect();
+        summary.iter().filter_map(|line| of_resource(&line.subject)).collect();
     let (mut active, mut promoted) = (BTreeSet::new(), BTreeSet::new());
     for (index, resource) in state.config.resources.enumerate() {
         let role = match changes.get(&index) {
@@ -216,7 +211,7 @@ fn strands_resource(state: &ClusterState, summary: &[SummaryLine], new: &[Subjec
         active.extend((role > Role::Stopped).then(|| resource.configured_id().as_str()));
         promoted.extend((role == Role::Promoted).then(|| resource.configured_id().as_str()));
     }
-    new.iter().filter_map(|subject| of_resource(*subject)).any(|(index, _)| {
+    new.iter().filter_map(|subject| of_resource(subject)).any(|(index, _)| {
         let resource = state.resource(index);
         let remaining = if state.resource_state(index).role == Role::Promoted { &promoted } else { &active };
         // A fence device works while it is stopped, and the parts of a bundle's replica are no services of their own.

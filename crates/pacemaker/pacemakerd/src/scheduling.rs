@@ -102,12 +102,12 @@ fn log_lines(schedule: &Schedule, summary: &[SummaryLine], logged: &mut Logged) 
 
 /// Lasting conditions for which the transition summary has no line.
 fn conditions(Schedule { state, placement, .. }: &Schedule) -> Vec<(LogLevel, String)> {
-    let primitives = || placement.resource_order().iter().flat_map(|top| state.config.primitives(*top));
-    if !primitives().any(|primitive| placement.is_managed(primitive)) {
+    let primitives = || state.config.top_level.iter().flat_map(|top| state.config.primitives(*top));
+    if !primitives().any(|primitive| state.is_controlled(primitive)) {
         return vec![(LogLevel::Notice, "No fencing will be done while no resource is managed".into())];
     }
     let mut lines = Vec::new();
-    for index in primitives().filter(|index| placement.is_managed(*index) && placement.node(*index).is_none())
+    for index in primitives().filter(|index| state.is_controlled(*index) && placement.node(*index).is_none())
     {
         let resource = state.resource(index);
         if !resource.is_orphan && resource.role_limit != Some(Role::Stopped) {

@@ -20,8 +20,8 @@ pub fn fence_devices(cib: &Document, node: &str, settings: &Settings) -> Vec<Fen
     let Some(node) = state.config.nodes.indices().find(|index| state.node_name(*index) == node) else {
         return Vec::new();
     };
-    let scores = placement::scores_from_constraints(&state, &constraints::read(&state));
-    // A device need not be running to be used, but must be neither banned from the node nor disabled (FN7.1).
+    let scores = placement::own_scores(&state, &constraints::read(&state));
+    // A device need not be running to be used, but must be neither banned from the node nor disabled.
     let is_usable = |part| {
         scores[part].score(node).is_some_and(|score| score.value() >= 0)
             && state.resource(part).role_limit != Some(Role::Stopped)

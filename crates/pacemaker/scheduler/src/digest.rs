@@ -1,16 +1,16 @@
-//! Digests of parameters, by which a changed definition is recognized (DG).
+//! Digests of parameters, by which a changed definition is recognized.
 //!
 //! They are stored in the CIB and shared with upstream nodes, so they must not change by a single byte.
 
 use base::Task;
-use cib_model::fast_hash::FastMap;
+
 use cib_model::status::Record;
 use cib_model::text::{Str, Table, compare_versions, parse_uint};
 use xml::{Escapes, digest_of_pairs, md5_hex, parameters_text};
 
 use crate::{ClusterState, NodeIdx, Recheck, ResourceIdx};
 
-/// Replaces `op-digest` in a recording without secrets, and matches any parameters (DG3.1).
+/// Replaces `op-digest` in a recording without secrets, and matches any parameters.
 pub const HIDDEN_DIGEST: &str = "hidden";
 
 const INTERVAL: &str = "CRM_meta_interval";
@@ -24,7 +24,7 @@ const DEFAULT_PRIVATE: &str = "passwd password user";
 pub struct ParameterSet(Vec<(Str, Str)>);
 
 impl ParameterSet {
-    /// Removes the names that do not count (DG2.1).
+    /// Removes the names that do not count.
     fn new(all: &Table) -> ParameterSet {
         let recurs = parse_uint(all.get(INTERVAL)) > 0;
         let counts = |name: &str| {
@@ -43,12 +43,12 @@ impl ParameterSet {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    /// The digest that is stored with an operation's result (DG1.1).
+    /// The digest that is stored with an operation's result.
     pub fn digest(&self) -> String {
         digest_of_pairs(self.iter())
     }
 
-    /// Versions of Pacemaker escape values differently. Accepting each form keeps an upgrade from restarting resources (DG1.3).
+    /// Versions of Pacemaker escape values differently. Accepting each form keeps an upgrade from restarting resources.
     fn matches(&self, digest: &str) -> bool {
         let mut ways = [Escapes::Old, Escapes::New, Escapes::Xml].into_iter();
         ways.any(|escapes| md5_hex(parameters_text(self.iter(), escapes).as_bytes()) == digest)
@@ -58,13 +58,13 @@ impl ParameterSet {
         ParameterSet(self.0.iter().filter(|(name, _)| keep(name)).cloned().collect())
     }
 
-    /// The parameters that the agent cannot reload (DG2.2).
+    /// The parameters that the agent cannot reload.
     fn restart_part(&self, record: Record<'_>) -> ParameterSet {
         let names = record.restart_parameters();
         self.filtered(|name| names.is_none_or(|names| is_listed(name, names)))
     }
 
-    /// The parameters that are not secret (DG2.3).
+    /// The parameters that are not secret.
     fn public_part(&self, record: Option<Record<'_>>) -> ParameterSet {
         let private =
             record.map_or(DEFAULT_PRIVATE, |record| record.private_parameters().unwrap_or_default());
@@ -76,9 +76,18 @@ fn is_listed(name: &str, names: &str) -> bool {
     names.split(' ').any(|listed| listed == name)
 }
 
-/// The `op-digest` of an action that has these attributes in the graph.
-pub fn of_action(attributes: &Table) -> String {
-    ParameterSet::new(attributes).digest()
+/// The `op-digest` of an operation that runs as it is configured.
+pub fn configured(
+    state: &ClusterState,
+    resource: ResourceIdx,
+    node: NodeIdx,
+    task: &Task,
+    interval_ms: u32,
+) -> String {
+    let mut recheck = state.observed.recheck;
+    Subject::observed(state, resource, node)
+        .full_set(state, task, interval_ms, Table::default(), &mut recheck)
+        .digest()
 }
 
 /// A primitive on a node.
@@ -91,7 +100,7 @@ pub struct Subject {
 }
 
 impl Subject {
-    /// DG2.1. The values in `all` take precedence.
+    /// All parameters that enter an operation's digest. The values in `all` take precedence.
     fn full_set(
         self,
         state: &ClusterState,
@@ -104,7 +113,7 @@ impl Subject {
         if let Some(host) = host.filter(|_| state.resource(resource).uses_host_address) {
             all.add("addr", state.node_name(host));
         }
-        // Without a node, a rule can reach dates that it does not reach on this one (GR6.2).
+        // Without a node, a rule can reach dates that it does not reach on this one.
         state.parameters(resource, None, recheck);
         all.fill_from(&state.parameters(resource, Some(node), recheck));
         all.fill_from(&state.operation_parameters(resource, task, interval_ms, node, recheck));
@@ -117,7 +126,7 @@ impl Subject {
         ParameterSet::new(&all)
     }
 
-    /// The parameters that are not secret, as the version that wrote the record selected them (DG2.3 and DG2.4).
+    /// The parameters that are not secret, as the version that wrote the record selected them.
     fn public_set(
         self,
         state: &ClusterState,
@@ -139,84 +148,80 @@ impl Subject {
     }
 }
 
-/// How the configuration differs from what an operation ran with (DG3.1).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
-    Same,
-    Changed,
-    Restart,
-    Unknown,
+/// How the configuration differs from what an operation ran with, from the least to the most disruptive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Drift {
+    None,
+    /// The agent can apply the difference while the resource runs.
+    Reloadable,
+    Fundamental,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Comparison {
-    pub verdict: Verdict,
-    /// The input is sanitized, and only private parameters differ (DG3.3).
-    pub only_private: bool,
-}
-
-/// Compares records with the configuration. A verdict depends on the earlier ones for the same operation (DG3.2).
-#[derive(Debug, Clone, Default)]
-pub struct Comparer {
-    /// For each operation, the record that was compared first and the latest verdict.
-    earlier: FastMap<(ResourceIdx, NodeIdx, Task, u32), (xml::NodeId, Verdict)>,
-    expired_recurring: std::collections::BTreeSet<xml::NodeId>,
-}
-
-impl Comparer {
-    /// Makes the expired failure of a recurring operation count as a change (F2.3).
-    pub(crate) fn force_restart(&mut self, record: Record<'_>) {
-        self.expired_recurring.insert(record.element().id());
+impl Subject {
+    /// The primitive on a node, with its container where it is now.
+    pub(crate) fn observed(state: &ClusterState, resource: ResourceIdx, node: NodeIdx) -> Subject {
+        let host = state.resource(resource).launcher.map(|launcher| {
+            let hosts = state.resource_state(launcher).active_on.iter().copied();
+            hosts.min_by_key(|host| (*host != node, *host)).unwrap_or(node)
+        });
+        Subject { resource, node, host }
     }
 
-    /// Whether the record is the expired failure of a recurring operation.
-    pub(crate) fn has_expired(&self, record: Record<'_>) -> bool {
-        self.expired_recurring.contains(&record.element().id())
-    }
-
-    pub fn compare(
-        &mut self,
+    /// Whether the start operation has got parameters of its own since the record. A reload would not receive them.
+    fn lacks_start_parameters(
+        self,
         state: &ClusterState,
-        subject: Subject,
         record: Record<'_>,
+        full: &ParameterSet,
         recheck: &mut Recheck,
-    ) -> Comparison {
+    ) -> bool {
+        let own = state.operation_parameters(self.resource, &Task::Start, 0, self.node, recheck);
+        record.digest().is_some_and(|digest| full.filtered(|name| !own.contains(name)).matches(digest))
+    }
+
+    /// Whether the recorded operation itself would now run with other parameters.
+    pub(crate) fn has_changed(self, state: &ClusterState, record: Record<'_>, recheck: &mut Recheck) -> bool {
         let (task, interval_ms) = operation_of(Some(record));
-        let full = subject.full_set(state, &task, interval_ms, Table::default(), recheck);
-        let operation = state.resource(subject.resource).definition.operation(&task, interval_ms);
-        let key = (subject.resource, subject.node, task, interval_ms);
-        let (first, cannot_reload) = match self.earlier.get(&key) {
-            Some((first, verdict)) => {
-                (Record::new(state.config.cib.element(*first)), *verdict == Verdict::Restart)
+        let full = self.full_set(state, &task, interval_ms, Table::default(), recheck);
+        let differs = |digest| digest != HIDDEN_DIGEST && !full.matches(digest);
+        record.digest().is_some_and(differs)
+            || record.restart_digest().is_some_and(|digest| !full.restart_part(record).matches(digest))
+    }
+
+    /// Compares a record with the configuration. A record without a digest proves nothing, so it counts as outdated.
+    pub(crate) fn drift(self, state: &ClusterState, record: Record<'_>, recheck: &mut Recheck) -> Drift {
+        let (task, interval_ms) = operation_of(Some(record));
+        // Whichever operation found or made the resource active, it has to run with the parameters of a start.
+        let task = if interval_ms == 0 { Task::Start } else { task };
+        let full = self.full_set(state, &task, interval_ms, Table::default(), recheck);
+
+        let is_current =
+            record.digest().is_some_and(|digest| digest == HIDDEN_DIGEST || full.matches(digest));
+        let can_reload = record.restart_digest().map(|digest| full.restart_part(record).matches(digest));
+        let drift = match (is_current, can_reload) {
+            (true, None | Some(true)) => return Drift::None,
+            (false, Some(true)) if !self.lacks_start_parameters(state, record, &full, recheck) => {
+                Drift::Reloadable
             }
-            None => (record, operation.is_some_and(|op| op.has_parameters)),
+            _ => Drift::Fundamental,
         };
-        let needs_restart = (self.has_expired(first) || first.restart_digest().is_some())
-            && (self.has_expired(record)
-                || record.restart_digest().is_some_and(|digest| !full.restart_part(first).matches(digest)));
-        let verdict = match record.digest() {
-            _ if needs_restart => Verdict::Restart,
-            None => Verdict::Unknown,
-            Some(digest) if digest == HIDDEN_DIGEST || full.matches(digest) => Verdict::Same,
-            Some(_) if interval_ms == 0 && cannot_reload => Verdict::Restart,
-            Some(_) => Verdict::Changed,
-        };
-        self.earlier.insert(key, (first.element().id(), verdict));
-        let only_private = verdict != Verdict::Same
-            && state.config.settings.sanitized
-            && record.public_digest().is_some_and(|digest| {
-                subject.public_set(state, &full, Some(first), recheck).digest() == digest
-            });
-        Comparison { verdict, only_private }
+
+        // The secrets of a sanitized input have been replaced, which is no change of the cluster.
+        let public_digest = record.public_digest().filter(|_| state.config.settings.sanitized);
+        if public_digest
+            .is_some_and(|digest| self.public_set(state, &full, Some(record), recheck).matches(digest))
+        {
+            return Drift::None;
+        }
+        drift
     }
 }
 
-/// The task and interval of a record, or else those of a start.
 fn operation_of(record: Option<Record<'_>>) -> (Task, u32) {
     (record.and_then(Record::task).unwrap_or(Task::Start), record.map_or(0, Record::interval_ms))
 }
 
-/// The digests of a fence device with and without its secrets (FN5.1).
+/// The digests of a fence device with and without its secrets.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeviceDigests {
     pub full: String,
@@ -235,12 +240,12 @@ pub fn of_device(
     DeviceDigests { full: full.digest(), public: subject.public_set(state, &full, None, recheck).digest() }
 }
 
-/// The parameter sets of an operation, for tools (DG4).
+/// The parameter sets of an operation, for tools.
 #[derive(Debug, Clone)]
 pub struct OperationSets {
     pub full: ParameterSet,
     pub public: ParameterSet,
-    /// The public set as the record's feature set defines it (DG2.4).
+    /// The public set as the record's feature set defines it.
     pub recorded_public: ParameterSet,
     pub restart: Option<ParameterSet>,
 }
@@ -273,9 +278,10 @@ pub fn of_operation(
 mod tests {
     use super::*;
 
-    /// The examples of DG1.1.
+    /// The digests are those that Pacemaker records.
     #[test]
     fn the_timeout_counts_only_for_a_recurring_operation() {
+        let of_action = |attributes: &Table| ParameterSet::new(attributes).digest();
         let digest = |interval| {
             of_action(&Table::from_iter([
                 ("ip", "192.0.2.1"),

@@ -33,7 +33,7 @@ macro_rules! index_type {
 pub(crate) use index_type;
 
 index_type! {
-    /// A node. Indexes follow the order of definition, which is not the node order of T2.1.
+    /// A node. Indexes follow the order of definition, which is not the order of names.
     NodeIdx
 }
 index_type! {

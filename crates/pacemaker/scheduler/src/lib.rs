@@ -2,9 +2,8 @@
 //!
 //! Each stage is a module with one entry function, which takes the results of the earlier stages and returns its own.
 //! [`ClusterState::read`] runs the first two stages, which is all that status tools need.
-//! Comments cite the rules of `docs/internals/scheduler` by number, such as H4.3.
+//! `docs/internals/scheduler.md` explains the design.
 
-pub mod actions;
 pub mod config;
 pub mod constraints;
 mod devices;
@@ -14,8 +13,8 @@ pub mod ids;
 mod messages;
 pub mod node_map;
 pub mod observed;
-pub mod order;
 pub mod placement;
+pub mod plan;
 mod recheck;
 mod schedule;
 mod state;
@@ -44,7 +43,7 @@ pub struct Settings {
     pub zone: Zone,
     /// Replaces `zone` in rules but not in displays, for a simulated time that names its own zone.
     pub rule_zone: Option<Zone>,
-    /// Secret parameters were removed from the CIB (DG3.3).
+    /// Secret parameters were removed from the CIB.
     pub sanitized: bool,
     /// Configured IDs of resources that, with their descendants, are taken to have stickiness 0.
     pub without_stickiness: Vec<String>,

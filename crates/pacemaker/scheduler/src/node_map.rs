@@ -133,6 +133,24 @@ impl<T: Copy + PartialEq> NodeMap<Option<T>> {
     }
 }
 
+impl NodeMask {
+    pub(crate) fn of(nodes: impl IntoIterator<Item = NodeIdx>) -> NodeMask {
+        NodeMask::from_pairs(nodes.into_iter().map(|node| (node, true)))
+    }
+
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeIdx> {
+        self.runs().filter(|(_, is_selected)| *is_selected).flat_map(|(run, _)| nodes_in(run))
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.runs().filter(|(_, is_selected)| *is_selected).map(|(run, _)| run.len()).sum()
+    }
+
+    pub(crate) fn and(&self, other: &NodeMask) -> NodeMask {
+        self.combine(other, |own, theirs| own && theirs)
+    }
+}
+
 /// Collects one value for each node, by ascending index.
 impl<T: Copy + Default + PartialEq> FromIterator<T> for NodeMap<T> {
     fn from_iter<I: IntoIterator<Item = T>>(values: I) -> Self {

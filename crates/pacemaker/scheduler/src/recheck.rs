@@ -1,4 +1,4 @@
-//! The earliest time at which the same CIB could give another result (V4).
+//! The earliest time at which the same CIB could give another result.
 
 use base::iso8601::Time;
 

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use base::{Score, Task};
 use cib_model::status::Record;
-use cib_model::text::{Str, Table};
+use cib_model::text::{Str, Table, parse_int};
 use xml::Document;
 
 use crate::config::{
-    self, Attributes, Configuration, HealthStrategy, Kind, Node, OperationSettings, Resource,
+    self, Attributes, Configuration, HealthStrategy, Kind, Node, OperationSettings, QuorumPolicy, Requires,
+    Resource,
 };
-use crate::observed::{self, FailCount, Failure, NodeState, Observed, ResourceState};
+use crate::observed::{self, FailCount, Failure, Lock, NodeState, Observed, Presence, ResourceState};
 use crate::{Message, NodeIdx, Recheck, ResourceIdx, Role, Settings};
 
 /// A cluster's configuration and observed state.
@@ -44,7 +45,7 @@ impl ClusterState {
         self.config.resources.iter().zip(self.observed.resources.iter())
     }
 
-    /// The score that a node's health attributes add up to (S5.2).
+    /// The score that a node's health attributes add up to.
     pub fn health(&self, node: NodeIdx) -> Score {
         let options = &self.config.options;
         let base = match options.health_strategy {
@@ -77,19 +78,19 @@ impl ClusterState {
         &self.observed.resources[resource]
     }
 
-    /// The resource with this ID or history name (C7.1).
+    /// The resource with this ID or history name.
     pub fn find(&self, name: &str) -> Option<ResourceIdx> {
         let by_id = self.config.resource_with_id(name);
-        let by_history = self.observed.history_names.get(name).and_then(|all| all.first().copied());
+        let by_history = self.observed.history_names.get(name).copied();
         by_id.into_iter().chain(by_history).min_by_key(|found| (self.config.top(*found), *found))
     }
 
-    /// The history name, or the ID without one (H2.5).
+    /// The history name, or the ID without one.
     pub fn history_name(&self, resource: ResourceIdx) -> &Str {
         self.resource_state(resource).history_name.as_ref().unwrap_or(&self.resource(resource).id)
     }
 
-    /// The current role; for a group or clone, the highest among its primitives (H6.3).
+    /// The current role; for a group or clone, the highest among its primitives.
     pub fn role(&self, resource: ResourceIdx) -> Role {
         match self.resource(resource).kind() {
             Kind::Primitive => self.resource_state(resource).role,
@@ -104,68 +105,123 @@ impl ClusterState {
         }
     }
 
-    /// The one node that stands for a resource which may be active on several (H6.4).
-    pub fn current_node(&self, resource: ResourceIdx) -> Option<NodeIdx> {
-        self.current_node_if(resource, |node| self.node_state(node).is_online_and_clean())
-    }
-
-    /// The current node, with a later stage's revision of which nodes are online and clean.
-    pub(crate) fn current_node_if(
-        &self,
-        resource: ResourceIdx,
-        is_sound: impl Fn(NodeIdx) -> bool,
-    ) -> Option<NodeIdx> {
-        let Some(bundle) = self.resource(resource).as_bundle() else {
-            return self.current_among(
-                resource,
-                is_sound,
-                self.resource_state(resource).active_on.iter().copied(),
-            );
-        };
-        let hosts =
-            bundle.replicas.iter().flat_map(|replica| &self.resource_state(replica.container).active_on);
-        self.current_among(resource, is_sound, hosts.copied())
-    }
-
-    fn current_among(
-        &self,
-        resource: ResourceIdx,
-        is_sound: impl Fn(NodeIdx) -> bool,
-        mut active: impl Iterator<Item = NodeIdx> + Clone,
-    ) -> Option<NodeIdx> {
-        let first = active.clone().next()?;
-        let source = self.resource_state(resource).partial_migration.map(|migration| migration.source);
-        if active.clone().any(|node| Some(node) == source) {
-            source
-        } else if self.resource(resource).requires_fencing() {
-            Some(first)
-        } else {
-            active.find(|node| is_sound(*node)).or(Some(first))
+    /// As [`ClusterState::role`], but an instance of a promotable clone that has merely started is unpromoted.
+    pub fn effective_role(&self, resource: ResourceIdx) -> Role {
+        match self.role(resource) {
+            Role::Started if self.config.can_be_promoted(resource) => Role::Unpromoted,
+            role => role,
         }
     }
 
-    /// Whether a primitive counts as running (H6.9).
+    /// The one node that stands for a resource which may be active on several.
+    pub fn current_node(&self, resource: ResourceIdx) -> Option<NodeIdx> {
+        if let Some(bundle) = self.resource(resource).as_bundle() {
+            return bundle.containers.iter().find_map(|container| self.current_node(*container));
+        }
+        let own = self.resource_state(resource);
+        let reached = || {
+            own.presences.iter().find(|presence| presence.stands_for_migration).map(|presence| presence.node)
+        };
+        let preferred = own.partial_migration.map(|migration| migration.source).or_else(reached);
+        let is_written_off = |node| {
+            !self.resource(resource).requires_fencing() && !self.node_state(node).is_online_and_clean()
+        };
+        own.active_on.iter().copied().min_by_key(|node| (Some(*node) != preferred, is_written_off(*node)))
+    }
+
+    /// Whether a result shows the state of a primitive on a node. Any instance of an anonymous clone answers for all.
+    pub fn is_known(&self, primitive: ResourceIdx, node: NodeIdx) -> bool {
+        self.resource_state(self.resource_state(primitive).representative).known_on.contains(node)
+    }
+
+    /// What a primitive's histories show on the nodes where it is active.
+    pub fn activity(&self, primitive: ResourceIdx) -> impl Iterator<Item = &Presence> {
+        self.resource_state(primitive).presences.iter().filter(|presence| presence.is_active())
+    }
+
+    /// Whether the cluster may change a resource. If fencing is enabled but impossible, no recovery would be safe.
+    pub fn is_controlled(&self, resource: ResourceIdx) -> bool {
+        self.resource_state(resource).managed
+            && (self.config.has_fence_device || !self.config.options.fencing_enabled)
+    }
+
+    /// The highest role that `target-role` and its failures leave to a primitive.
+    pub(crate) fn role_limit(&self, primitive: ResourceIdx) -> Role {
+        // A remote node shuts down by having its connection stopped.
+        if self.resource(primitive).remote_node.is_some_and(|node| self.node_state(node).shutting_down) {
+            return Role::Stopped;
+        }
+        let from_failures = self.activity(primitive).filter_map(|presence| presence.role_limit);
+        from_failures.chain(self.resource(primitive).role_limit).min().unwrap_or(Role::Promoted)
+    }
+
+    /// The `no-quorum-policy` that restricts a primitive now: `Stop`, `Freeze` or `Demote`.
+    pub(crate) fn quorum_restriction(&self, primitive: ResourceIdx) -> Option<QuorumPolicy> {
+        match self.config.options.no_quorum_policy {
+            _ if self.config.options.has_quorum || self.resource(primitive).requires == Requires::Nothing => {
+                None
+            }
+            QuorumPolicy::Ignore => None,
+            QuorumPolicy::Freeze => Some(QuorumPolicy::Freeze),
+            QuorumPolicy::Demote
+                if self.config.can_be_promoted(primitive) && self.role(primitive) > Role::Stopped =>
+            {
+                Some(QuorumPolicy::Demote)
+            }
+            _ => Some(QuorumPolicy::Stop),
+        }
+    }
+
+    /// The cluster needs fence devices and connections while a node is shut down, and the instances of a clone do not move anyway.
+    pub(crate) fn is_lockable(&self, primitive: ResourceIdx) -> bool {
+        let resource = self.resource(primitive);
+        self.config.options.shutdown_lock
+            && !resource.is_fence_device
+            && !resource.is_connection
+            && self.config.instances(self.config.top(primitive)).is_empty()
+    }
+
+    /// The recorded shutdown lock of a stopped primitive, or the one that it gets because its node is shutting down.
+    pub(crate) fn effective_lock(&self, primitive: ResourceIdx) -> Option<Lock> {
+        if !self.is_lockable(primitive) {
+            return None;
+        }
+        match self.resource_state(primitive).active_on[..] {
+            [] => self.resource_state(primitive).lock,
+            [node] if self.node_state(node).shutting_down && !self.node_state(node).unclean => {
+                let since_s = self
+                    .node_state(node)
+                    .attribute("shutdown")
+                    .and_then(parse_int)
+                    .filter(|time_s| *time_s > 0);
+                Some(Lock { node, since_s: since_s.unwrap_or(self.config.settings.now_s) })
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether a primitive counts as running.
     pub fn is_running(&self, primitive: ResourceIdx) -> bool {
         let state = self.resource_state(primitive);
         let mut nodes = state.active_on.iter().map(|node| self.node_state(*node));
         nodes.any(|node| node.online || node.unclean || !state.managed)
     }
 
-    /// How often a primitive has failed on a node, with and without expired failures (F1).
+    /// How often a primitive has failed on a node, with and without expired failures.
     pub fn fail_count(&self, primitive: ResourceIdx, node: NodeIdx) -> FailCount {
         FailCount::of(self, primitive, node)
     }
 
-    /// N5.1, with the node states as observed.
+    /// Whether this partition has the means and the right to fence a node.
     pub fn can_be_fenced(&self, node: NodeIdx) -> bool {
-        observed::fencing::can_be_fenced_as_observed(self, node)
+        observed::fencing::is_possible(self, node)
     }
 
     pub fn record(&self, failure: Failure) -> Record<'_> {
         Record::new(self.config.cib.element(failure.record))
     }
 
-    /// A resource's instance attributes, with rules evaluated for the node (C3.2).
+    /// A resource's instance attributes, with rules evaluated for the node.
     pub fn parameters(
         &self,
         resource: ResourceIdx,
@@ -180,7 +236,7 @@ impl ClusterState {
         self.parameters(resource, node, &mut Recheck::new(self.config.settings.now_s))
     }
 
-    /// C6.2 to C6.5. The node matters only for a fence device's start or probe.
+    /// The settings that an operation runs with. The node matters only for a fence device's start or probe.
     pub fn operation_settings(
         &self,
         resource: ResourceIdx,

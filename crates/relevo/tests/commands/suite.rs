@@ -88,6 +88,8 @@ impl Group {
         // Relevo explains an invalid CIB in its own words.
         let difference = if line.starts_with("crm_simulate") && case["status"] != 0 {
             expected.other_status(&printed, status)
+        } else if line.starts_with("crm_simulate") {
+            expected.other_decisions(&printed, status)
         } else {
             expected.difference(&printed, status)
         };

@@ -46,6 +46,30 @@ fn is_intermediate_score(line: &str) -> bool {
     line.contains("<node_weight ") && !line.contains("pcmk__primitive_assign")
 }
 
+/// The sorted lines of a simulation, without the reasons and the lines that describe a scheduler's implementation.
+fn decisions(lines: impl Iterator<Item = String>) -> Vec<String> {
+    const FREE: [&str; 6] = [
+        "Pseudo action:",
+        "(blocked)",
+        "blocked=\"true\"/>",
+        "Only 'private' parameters",
+        // Upstream assigns a node to an instance whose container cannot run.
+        "httpd:2 utilization",
+        // Upstream injects a failure without a digest, and then takes that for a changed definition.
+        "clear_failcount for ping",
+    ];
+    let is_free_score = |line: &str| match line.split_whitespace().next() {
+        Some("<node_weight") => line.contains(':') || line.contains("node=\"httpd-bundle-"),
+        Some("<promotion_score") => !line.contains(" node="),
+        _ => false,
+    };
+
+    let kept = lines.filter(|line| !is_free_score(line) && !FREE.iter().any(|text| line.contains(text)));
+    let mut kept: Vec<_> = kept.map(|line| line.split(" due to ").next().unwrap().to_string()).collect();
+    kept.sort();
+    kept
+}
+
 /// Strips upstream's function name from a message, since Relevo prints none.
 fn reason(line: &str) -> &str {
     let by_function = line.starts_with("parse_") || line.starts_with("crm_time_");
@@ -117,6 +141,12 @@ impl Expected {
     pub fn other_status(&self, found: &str, status: i32) -> Option<String> {
         let fits = status == self.status && status != 0 && !found.trim().is_empty();
         (!fits).then(|| format!("exit status {status}, not {}\n{found}", self.status))
+    }
+
+    /// As [`Expected::difference`], but only for the decisions of a simulation, in any order.
+    pub fn other_decisions(&self, found: &str, status: i32) -> Option<String> {
+        let expected = Expected { text: decisions(self.text.iter().cloned()), status: self.status };
+        expected.difference(&(decisions(found.lines().map(normal)).join("\n") + "\n"), status)
     }
 
     /// The difference, if any: missing lines (`-`) and unexpected lines (`+`).

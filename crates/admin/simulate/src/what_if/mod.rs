@@ -7,7 +7,6 @@ mod command;
 pub mod detection;
 mod error;
 pub mod failover;
-mod history;
 mod passing;
 mod pcs_command;
 mod quorum;
@@ -24,9 +23,8 @@ pub use command::{Args, Programs, main};
 pub use error::Error;
 use passing::Passing;
 pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};
-use scheduler::actions::Operation;
 use scheduler::config::{QuorumPolicy, Resource};
-use scheduler::graph::Subject;
+use scheduler::graph::{Power, Subject};
 use scheduler::observed::ResourceState;
 use scheduler::{ClusterState, ResourceIdx, Role, Schedule, Settings, schedule};
 pub use text::list;
@@ -183,7 +181,7 @@ fn stop_without_quorum(schedule: &Schedule, places: &mut Places) {
         return;
     }
     for (index, resource) in state.config.resources.enumerate() {
-        let stops = schedule.placement.is_managed(index) && target_node(schedule, index).is_none();
+        let stops = schedule.state.is_controlled(index) && target_node(schedule, index).is_none();
         if let Some(on) = places.get_mut(resource.configured_id().as_str()).filter(|_| stops) {
             on.retain(|name, _| {
                 state.resource_state(index).active_on.iter().all(|node| state.node_name(*node) != name)
@@ -215,7 +213,7 @@ fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> R
         let (Some(schedule), Some(output)) = (run.decided, run.output) else { break };
         let did = note_actions(&schedule, &mut played.fenced, &mut played.passing);
         played.state = output;
-        history::renew(&schedule, &mut played.state);
+
         // Actions that wait for a node which cannot be fenced will wait forever.
         let is_stuck = !run.complete && std::mem::replace(&mut was_incomplete, true);
         if !did || is_stuck {
@@ -326,15 +324,12 @@ fn note_actions(schedule: &Schedule, fenced: &mut Vec<String>, passing: &mut Pas
     passing.note_stops(schedule);
     for line in schedule.summary() {
         match line.subject {
-            Subject::Fencing(action) => {
-                let action = &schedule.actions()[action];
+            Subject::Fencing { power, .. } => {
                 // The attribute names a guest together with its launcher.
                 let node = line.attrs.into_iter().find(|(name, _)| *name == "node").map(|(_, node)| node);
-                fenced.extend(
-                    node.filter(|node| action.operation != Operation::Unfence && !fenced.contains(node)),
-                );
+                fenced.extend(node.filter(|node| power != Power::On && !fenced.contains(node)));
             }
-            Subject::Resource(change) if !schedule.actions()[change.action].is_runnable() => continue,
+            Subject::Resource(change) if change.is_blocked => continue,
             Subject::Resource(change) => {
                 let id = cluster.resource(change.resource).configured_id();
                 if let Some(node) = change.source {

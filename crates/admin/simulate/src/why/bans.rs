@@ -69,7 +69,7 @@ fn first_ban(mut steps: impl Iterator<Item = ScoreStep>) -> Option<ScoreReason> 
 }
 
 fn banned_from(schedule: &Schedule, resource: ResourceIdx, node: NodeIdx) -> Option<Source> {
-    let table = schedule.placement.deciding_scores(resource);
+    let table = schedule.placement.scores(resource);
     let reason = first_ban(table.steps(node));
     (reason.is_some() || table.score(node).is_none()).then_some(Source { resource, reason })
 }
@@ -82,10 +82,9 @@ fn banned_primary(schedule: &Schedule, colocation: &Colocation, node: NodeIdx) -
     let primary = colocation.primary;
 
     if colocation.primary_role == Some(Role::Promoted) {
-        let promotions =
-            state.config.subtree(primary).filter_map(|part| placement.decision(part).promotion.as_deref());
+        let promotions = state.config.subtree(primary).filter_map(|part| placement.candidate(part));
         let bids =
-            promotions.filter(|promotion| promotion.node == Some(node)).flat_map(|promotion| &promotion.bid);
+            promotions.filter(|promotion| promotion.node == node).flat_map(|promotion| &promotion.steps);
         if let Some(reason) = first_ban(bids.copied()) {
             return Some(Source { resource: primary, reason: Some(reason) });
         }

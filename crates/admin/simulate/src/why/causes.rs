@@ -4,14 +4,15 @@ use base::{OcfExit, Score, Task};
 use cib_model::rules::{self, RuleInput};
 use cib_model::status::Record;
 use scheduler::constraints::{self, Colocation, Location, TicketConstraint};
-use scheduler::observed::{self, HistoryReason};
-use scheduler::placement::{ScoreReason, Verdict};
+use scheduler::observed::{self, BanReason};
+use scheduler::placement::ScoreReason;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 use xml::{Element, NodeId};
 
 use super::conditions::{self, enable, is_disabled};
 use super::reason::{self, ColocationOrigin, Fact, FactEffect, Failure, MissingPrimary, Reason, ReasonKind};
+use super::waits;
 
 /// The cause of all bans that a clone imposes on an instance for one node.
 const NO_ROOM: &str = "no room for this instance";
@@ -32,7 +33,14 @@ pub(super) fn of_score(
         }
         ScoreReason::Base => plain("remote_connection_default", ReasonKind::DefaultScore),
         ScoreReason::BundleNode => plain("bundle", ReasonKind::BundleNode),
-        ScoreReason::History(reason) => of_history(state, resource, reason),
+        ScoreReason::History(reason) => of_history(state, node, reason),
+        ScoreReason::Removed => plain("__removed_do_not_run__", ReasonKind::Removed),
+        ScoreReason::Unmanaged => Reason::new(
+            "not_managed_default",
+            ReasonKind::UnmanagedOnNode,
+            conditions::unmanaged(state, resource).remedy,
+        ),
+        ScoreReason::Prerequisite(first) => waits::no_partner(schedule, first),
         ScoreReason::Ticket(index) => of_ticket(state, resource, &constraints.tickets[index]),
         ScoreReason::PromotionTicket(index) if constraints.tickets[index].granted => {
             let ticket = constraints.tickets[index].ticket.to_string();
@@ -46,7 +54,7 @@ pub(super) fn of_score(
         ScoreReason::Location(index) => of_location(state, &constraints.locations[index], node),
         ScoreReason::Health => of_health(state, node),
         ScoreReason::Stickiness => plain("stickiness", ReasonKind::Stickiness),
-        ScoreReason::Threshold(primitive) => of_threshold(state, primitive, node),
+
         ScoreReason::ExclusiveDiscovery => {
             Reason::new("resource-discovery", ReasonKind::ExclusiveDiscovery, Some(Remedy::ShowConstraints))
         }
@@ -61,53 +69,38 @@ pub(super) fn of_score(
         ScoreReason::Dependent { colocation: index, .. } => {
             of_colocation(state, placement.colocation(index), None)
         }
-        ScoreReason::NextRole if is_disabled(state, resource) => conditions::disabled(state, resource),
-        ScoreReason::NextRole => plain("target-role", ReasonKind::RoleFixed),
+        ScoreReason::RoleLimit if is_disabled(state, resource) => conditions::disabled(state, resource),
+        ScoreReason::RoleLimit => plain("target-role", ReasonKind::RoleFixed),
         ScoreReason::Capacity => Reason::new(
             "__limit_utilization__",
             ReasonKind::NoCapacity,
             Some(Remedy::ShowUtilization(id(resource))),
         ),
         ScoreReason::NodeUnavailable => plain(NO_ROOM, ReasonKind::NodeUnavailable),
-        ScoreReason::ParentExcluded(parent) => {
-            let is_negative = |score: Option<Score>| score.is_some_and(|score| score < Score::ZERO);
-            let steps = placement.scores(parent).steps(node);
-            match steps.filter(|step| is_negative(step.to) && !is_negative(step.from)).last() {
-                Some(step) => of_score(schedule, parent, node, step.reason),
-                None => plain(NO_ROOM, ReasonKind::ParentExcluded { resource: id(parent) }),
-            }
-        }
         ScoreReason::NodeLimit => plain(NO_ROOM, ReasonKind::NoRoomForInstance),
         ScoreReason::TotalLimit => plain("collective_limit_reached", ReasonKind::CloneMaxReached),
-        ScoreReason::AgentScore | ScoreReason::Bid(_) => plain("promotion score", ReasonKind::PromotionScore),
+        ScoreReason::AgentScore => plain("promotion score", ReasonKind::PromotionScore),
         ScoreReason::NoAgentScore => plain("promotion score", ReasonKind::NoPromotionScore),
     }
 }
 
-fn of_history(state: &ClusterState, resource: ResourceIdx, reason: HistoryReason) -> Reason {
+fn of_history(state: &ClusterState, node: NodeIdx, reason: BanReason) -> Reason {
     let (cause, failure, failed) = match reason {
-        HistoryReason::Orphan => return Reason::new("__removed_do_not_run__", ReasonKind::Removed, None),
-        HistoryReason::Unmanaged => {
-            return Reason::new(
-                "not_managed_default",
-                ReasonKind::UnmanagedOnNode,
-                conditions::unmanaged(state, resource).remedy,
-            );
-        }
-        HistoryReason::MultiplyActive => {
+        BanReason::Threshold(primitive) => return of_threshold(state, primitive, node),
+        BanReason::MultiplyActive => {
             return Reason::new("multiple-active", ReasonKind::MultipleActiveStop, None);
         }
-        HistoryReason::MaskedProbe(failed) => ("masked-probe-failure", Failure::Probe, failed),
-        HistoryReason::HardFailure(failed) => ("hard-error", Failure::Hard, failed),
-        HistoryReason::FatalFailure(failed) => ("fatal-error", Failure::Fatal, failed),
-        HistoryReason::FailedStop(failed) => ("__stop_fail__", Failure::Stop, failed),
-        HistoryReason::StopPolicy(failed) if state.resource(failed.resource).reconnect_interval_ms > 0 => {
+        BanReason::Unusable(failed) => ("masked-probe-failure", Failure::Probe, failed),
+        BanReason::HardFailure(failed) => ("hard-error", Failure::Hard, failed),
+        BanReason::FatalFailure(failed) => ("fatal-error", Failure::Fatal, failed),
+        BanReason::FailedStop(failed) => ("__stop_fail__", Failure::Stop, failed),
+        BanReason::StopPolicy(failed) if state.resource(failed.resource).reconnect_interval_ms > 0 => {
             ("on-fail=stop", Failure::Connection, failed)
         }
-        HistoryReason::StopPolicy(failed) => ("on-fail=stop", Failure::OnFailBan, failed),
-        HistoryReason::MigratePolicy(failed) => ("__action_migration_auto__", Failure::OnFailBan, failed),
+        BanReason::StopPolicy(failed) => ("on-fail=stop", Failure::OnFailBan, failed),
+        BanReason::MigratePolicy(failed) => ("__action_migration_auto__", Failure::OnFailBan, failed),
     };
-    let bans_everywhere = matches!(reason, HistoryReason::FatalFailure(_) | HistoryReason::StopPolicy(_));
+    let bans_everywhere = matches!(reason, BanReason::FatalFailure(_) | BanReason::StopPolicy(_));
     let nodes = bans_everywhere.then(|| state.node_name(failed.node).to_string()).into_iter().collect();
     let kind = ReasonKind::Failure { failure, nodes, exit_reason: exit_reason(state.record(failed)) };
     Reason::new(
@@ -118,7 +111,7 @@ fn of_history(state: &ClusterState, resource: ResourceIdx, reason: HistoryReason
 }
 
 fn of_threshold(state: &ClusterState, primitive: ResourceIdx, node: NodeIdx) -> Reason {
-    // The failures of a launched resource count for its launcher (F3.1), and a cleanup of the launcher leaves them.
+    // The failures of a launched resource count for its launcher, and a cleanup of the launcher leaves them.
     let launched =
         state.resource(primitive).launched.iter().copied().filter(|_| !state.config.is_in_bundle(primitive));
     let worst = launched.chain([primitive]).max_by_key(|counted| state.fail_count(*counted, node).effective);
@@ -226,22 +219,15 @@ fn of_health(state: &ClusterState, node: NodeIdx) -> Reason {
     )
 }
 
-/// Why a primitive runs nowhere although its scores may allow a node: its container cannot run, or it has no partner.
+/// Why a primitive runs nowhere although its scores may allow a node: its container cannot run.
 pub(super) fn beyond_scores(schedule: &Schedule, primitive: ResourceIdx) -> Option<Reason> {
     let Schedule { state, placement, .. } = schedule;
     let bundle = state.resource(state.config.top(primitive)).as_bundle();
     let replica =
         bundle.and_then(|bundle| bundle.replicas.iter().find(|replica| replica.instance == Some(primitive)));
-    if let Some(replica) = replica.filter(|replica| placement.node(replica.container).is_none()) {
-        let implied = Colocation::new(constraints::ColocationOrigin::Launcher, primitive, replica.container);
-        return Some(of_colocation(state, &implied, missing_primary(schedule, &implied)));
-    }
-    let Verdict::NoPartner(index) = placement.decision(primitive).verdict else { return None };
-    // Otherwise the scores name the colocation.
-    let was_placed =
-        placement.deciding_scores(primitive).scores().entries().any(|(_, score)| score >= Score::ZERO);
-    let colocation = placement.colocation(index);
-    was_placed.then(|| of_colocation(state, colocation, missing_primary(schedule, colocation)))
+    let replica = replica.filter(|replica| placement.node(replica.container).is_none())?;
+    let implied = Colocation::new(constraints::ColocationOrigin::Launcher, primitive, replica.container);
+    Some(of_colocation(state, &implied, missing_primary(schedule, &implied)))
 }
 
 /// Why the dependent of a colocation has nothing to follow.
@@ -250,10 +236,8 @@ fn missing_primary(
     colocation: &Colocation,
 ) -> Option<MissingPrimary> {
     let primary = state.resource(colocation.primary);
-    // A mandatory colocation needs the whole of a group, or of the cloned group that is its partner (L4.1, L4.4).
-    let needs_last = colocation.is_mandatory()
-        && (primary.as_group().is_some()
-            || primary.as_clone().is_some() && state.resource(colocation.dependent).interleave);
+    // A mandatory colocation needs the whole of a group, or of the cloned group that is its partner.
+    let needs_last = colocation.is_mandatory() && !primary.is_primitive();
     let counts = |part: &ResourceIdx| {
         let group = state
             .resource(*part)
@@ -272,7 +256,7 @@ fn missing_primary(
             MissingPrimary::Stopped
         })
     } else if colocation.primary_role == Some(Role::Promoted)
-        && parts().all(|part| placement.next_role(part) != Role::Promoted)
+        && parts().all(|part| placement.role(part) != Role::Promoted)
     {
         Some(MissingPrimary::NotPromoted)
     } else {
@@ -291,7 +275,6 @@ pub(super) fn of_colocation(
         constraints::ColocationOrigin::Group => ("#group-members", ColocationOrigin::Group),
         constraints::ColocationOrigin::Launcher => ("#resource-with-container", ColocationOrigin::Container),
         constraints::ColocationOrigin::ReplicaAddress => ("#ip-with-container", ColocationOrigin::Container),
-        constraints::ColocationOrigin::HostConnection => ("#host-connection", ColocationOrigin::Implicit),
         constraints::ColocationOrigin::Constraint(element) => {
             let id = state.config.cib.attr(element, "id").unwrap_or_default();
             (id, ColocationOrigin::Constraint { id: id.into(), is_negative: colocation.score < Score::ZERO })

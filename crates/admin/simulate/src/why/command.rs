@@ -154,9 +154,6 @@ fn short(schedule: &Schedule, answers: impl Iterator<Item = Answer>) -> String {
             }
         }
     }
-    for leader in schedule.placement.sets_at_colocation_limit() {
-        out += &format!("Warning: {}: {}\n", schedule.state.resource(leader).id, ReasonKind::ColocationLimit);
-    }
     out + &displaced(schedule, None)
 }
 
@@ -243,7 +240,8 @@ fn answer_json(answer: &Answer) -> Value {
         "nodes": places.collect::<Vec<_>>(),
         "actions": actions.collect::<Vec<_>>(),
         "promotion": promotion,
-        "limit": answer.limit.as_ref().map(Reason::to_json),
+        // Scripts may read this field of release 0.2.0.
+        "limit": null,
         "fixes": text::fixes(answer).iter().map(ToString::to_string).collect::<Vec<_>>(),
     })
 }

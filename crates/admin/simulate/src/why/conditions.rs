@@ -15,17 +15,17 @@ pub(super) fn of_node(schedule: &Schedule, node: NodeIdx) -> Option<Reason> {
         return None;
     }
     let state = &schedule.state;
-    let (status, observed) = (schedule.placement.node_state(node), state.node_state(node));
+    let observed = state.node_state(node);
     let name = state.node_name(node).to_string();
-    let (cause, condition, remedy) = if status.unclean {
+    let (cause, condition, remedy) = if observed.unclean {
         let remedy =
             if status::may_be_off(state, node) { Remedy::FenceNode(name) } else { Remedy::ShowMembers };
         ("unclean", NodeCondition::Unclean, Some(remedy))
-    } else if !state.node(node).is_cluster_node() && !status.online {
+    } else if !state.node(node).is_cluster_node() && (!observed.online || observed.is_available()) {
         ("offline", NodeCondition::Offline, None)
-    } else if status.shutting_down {
+    } else if observed.shutting_down {
         ("shutdown", NodeCondition::ShuttingDown, None)
-    } else if !status.online {
+    } else if !observed.online {
         ("offline", NodeCondition::Offline, Some(Remedy::StartNode(name)))
     } else if observed.pending {
         ("pending", NodeCondition::Pending, None)
@@ -82,9 +82,9 @@ pub(super) fn of_resource(schedule: &Schedule, primitive: ResourceIdx) -> Vec<Re
     }
     if state.config.options.fencing_enabled && !state.config.has_fence_device {
         found.push(Reason::new("no-fencing", ReasonKind::NoFenceDevices, Some(Remedy::CreateFenceDevice)));
-    } else if placement.is_blocked(primitive) {
+    } else if state.resource_state(primitive).blocked.is_some() {
         found.push(blocked(schedule, primitive));
-    } else if !placement.is_managed(primitive) {
+    } else if !state.is_controlled(primitive) {
         found.push(unmanaged(state, primitive));
     }
     if is_disabled(state, primitive) {
@@ -183,7 +183,7 @@ pub(super) fn blocked(schedule: &Schedule, primitive: ResourceIdx) -> Reason {
             Some(Remedy::CleanUpResource(state.resource(primitive).configured_id().to_string())),
         ),
         Some(BlockReason::MultiplyActive(_)) => (ReasonKind::MultipleActive, None),
-        // Placement itself blocks a resource only for a ticket with `loss-policy=freeze`.
+
         Some(BlockReason::Ticket) | None => {
             let lost = schedule.constraints.tickets.iter().find(|constraint| {
                 !constraint.granted

@@ -122,8 +122,9 @@ fn one(schedule: &Schedule, top: ResourceIdx, preferences: &ByRole) -> Option<Di
     let name = |node: NodeIdx| cluster.node_name(node).to_string();
     let names = |all: &[Placed]| all.iter().map(|(_, node)| name(*node)).collect();
     let not_running = |best, here| cause(schedule, top, here, best);
-    let will_be_promoted =
-        |(instance, _): &&Placed| schedule.placement.next_role(*instance) == Role::Promoted;
+    let will_be_promoted = |(instance, _): &&Placed| {
+        schedule.placement.candidate(*instance).is_some_and(|candidate| candidate.refusal.is_none())
+    };
     let promoted: Vec<Placed> =
         running.iter().filter(|(instance, _)| cluster.role(*instance) == Role::Promoted).copied().collect();
     let has_roles =
@@ -172,7 +173,7 @@ pub(super) fn weighed(
             reason.kind = ReasonKind::Dependent { resource: dependent, constraint: reason.cause.clone() };
         }
         ScoreReason::Stickiness => reason.kind = ReasonKind::HeldByStickiness,
-        ScoreReason::NodeLimit | ScoreReason::TotalLimit | ScoreReason::ParentExcluded(_) => return None,
+        ScoreReason::NodeLimit | ScoreReason::TotalLimit => return None,
         _ => {}
     }
     Some((amount(step), reason))

@@ -19,7 +19,6 @@ impl ReasonKind {
             Self::PromotionTicketNotGranted { .. } => "promotion-ticket-not-granted",
             Self::Failure { .. } => "failure",
             Self::NodeUnavailable => "node-unavailable",
-            Self::ParentExcluded { .. } => "parent-excluded",
             Self::BundleNode => "bundle-node",
             Self::NeedsClusterNode => "needs-cluster-node",
             Self::InsideNode { .. } => "inside-node",
@@ -82,7 +81,6 @@ impl ReasonKind {
             Self::Ordering => "ordering",
             Self::BestPromotionScore => "best-promotion-score",
             Self::PromotionTie => "promotion-tie",
-            Self::ColocationLimit => "colocation-limit",
         }
     }
 }

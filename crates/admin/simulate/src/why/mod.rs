@@ -29,7 +29,6 @@ pub use reason::{NodeCondition, Reason, ReasonKind};
 pub use roots::{Root, Roots};
 use scheduler::placement::ScoreStep;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Schedule};
-use status::Remedy;
 use waits::FencingWaits;
 pub(crate) use waits::target_node;
 
@@ -54,8 +53,6 @@ pub struct Answer {
     pub actions: Vec<PlannedAction>,
     /// For a placed instance of a promotable clone, or a member of one.
     pub promotion: Option<Candidacy>,
-    /// Why the scores may be incomplete.
-    pub limit: Option<Reason>,
 }
 
 /// How the cluster treats an active resource.
@@ -207,7 +204,7 @@ pub fn explain(schedule: &Schedule, id: &str) -> Option<Vec<Answer>> {
 pub fn explain_all(schedule: &Schedule) -> impl Iterator<Item = Answer> {
     let exists =
         |top: &ResourceIdx| !schedule.state.resource(*top).is_orphan || schedule.state.is_running(*top);
-    answers(schedule, schedule.placement.resource_order().iter().copied().filter(exists))
+    answers(schedule, schedule.state.config.top_level.iter().copied().filter(exists))
 }
 
 fn answers(
@@ -249,7 +246,7 @@ fn primitives(state: &ClusterState, resource: ResourceIdx) -> Vec<ResourceIdx> {
 fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
     let Schedule { state, placement, .. } = schedule;
     let (resource, observed, table) =
-        (state.resource(primitive), state.resource_state(primitive), placement.deciding_scores(primitive));
+        (state.resource(primitive), state.resource_state(primitive), placement.scores(primitive));
     let agent = [&resource.agent().class, &resource.agent().provider, &resource.agent().kind];
     let name = |node| state.node_name(node).to_string();
     let place = |node: NodeIdx| {
@@ -266,24 +263,20 @@ fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
         resource: resource.id.to_string(),
         agent: agent.into_iter().filter_map(Option::as_deref).collect::<Vec<_>>().join(":"),
         active_on: observed.active_on.iter().copied().map(name).collect(),
-        role: placement.role(primitive).as_str(),
+        role: state.effective_role(primitive).as_str(),
         progress: Progress::observed(state, primitive),
         wanted_on: target_node(schedule, primitive).map(name),
-        wanted_role: schedule.order.next_role(primitive).as_str(),
+        wanted_role: schedule.plan.next_role(primitive).as_str(),
         outlook: outlook(schedule, primitive),
         reasons: conditions::of_resource(schedule, primitive),
         nodes: state.config.node_order.iter().copied().map(place).collect(),
         actions: Vec::new(),
         promotion: None,
-        limit: placement.has_reached_colocation_limit(primitive).then(|| Reason {
-            remedy: Some(Remedy::ShowConstraints),
-            ..Reason::plain(ReasonKind::ColocationLimit)
-        }),
     }
 }
 
 fn outlook(schedule: &Schedule, primitive: ResourceIdx) -> Outlook {
-    if !schedule.placement.is_managed(primitive) {
+    if !schedule.state.is_controlled(primitive) {
         Outlook::LeftAlone
     } else if waits::cannot_stop(schedule, primitive) {
         Outlook::Waiting

@@ -156,10 +156,10 @@ fn closest_to_running(
     let candidates = instances(&schedule.state, resource).into_iter().filter_map(|parts| {
         let unplaced = parts.iter().filter(|part| schedule.placement.node(**part).is_none()).count();
         let mut nodes = parts.iter().flat_map(|part| &schedule.state.resource_state(*part).active_on);
-        let is_on_lost_node =
-            nodes.any(|node| schedule.order.is_unclean(*node) || !schedule.state.node_state(*node).online);
+        let is_on_lost_node = nodes
+            .any(|node| schedule.state.node_state(*node).unclean || !schedule.state.node_state(*node).online);
         Some((
-            (unplaced, is_on_lost_node),
+            (parts.iter().any(|part| schedule.state.resource(*part).is_orphan), unplaced, is_on_lost_node),
             parts.into_iter().find(|part| counts(*part) && target_node(schedule, *part).is_none())?,
         ))
     });
@@ -197,7 +197,6 @@ impl Relevance {
             ReasonKind::Location { rule: Some(_), facts, .. } if !facts.is_empty() => Relevance::Rule,
             ReasonKind::Location { .. }
             | ReasonKind::Colocation(_)
-            | ReasonKind::ParentExcluded { .. }
             | ReasonKind::InsideNode { .. }
             | ReasonKind::ExclusiveDiscovery => Relevance::Intended,
             ReasonKind::NodeUnavailable => Relevance::Unavailable,

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use base::Task;
-use scheduler::actions::Phase;
+use scheduler::plan::Phase;
 use scheduler::{ClusterState, ResourceIdx};
 use serde_json::{Value, json};
 

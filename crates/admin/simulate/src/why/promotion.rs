@@ -1,12 +1,14 @@
 //! Why a clone instance is promoted or not.
 
-use base::Score;
-use scheduler::placement::{Promotion, Refusal, ScoreReason, ScoreStep};
-use scheduler::{NodeIdx, ResourceIdx, Schedule};
+use std::cmp::Reverse;
+
+use scheduler::config::QuorumPolicy;
+use scheduler::placement::{Candidate, Refusal, ScoreReason};
+use scheduler::{ResourceIdx, Schedule};
 use status::Remedy;
 
 use super::displacement::weighed;
-use super::{Reason, ReasonKind, Step, conditions, obstacles, primitives};
+use super::{Reason, ReasonKind, Step, conditions, primitives};
 
 /// How an instance has fared in the choice of those to promote.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,18 +25,14 @@ pub struct Candidacy {
 pub(super) fn candidacy(schedule: &Schedule, primitive: ResourceIdx) -> Option<Candidacy> {
     let config = &schedule.state.config;
     let (instance, own) =
-        config.lineage(primitive).find_map(|part| Some((part, promotion(schedule, part)?)))?;
-    let node = own.node?;
+        config.lineage(primitive).find_map(|part| Some((part, schedule.placement.candidate(part)?)))?;
+    let node = own.node;
     let name = schedule.state.node_name(node);
 
-    // Instances are in the order of their promotion scores, so this is the weakest of those promoted.
-    let mut others = schedule.placement.children(config.outermost(instance)).iter().rev();
-    let rival = others.find_map(|other| {
-        let promoted = promotion(schedule, *other).filter(|other| other.refusal.is_none())?;
-        Some((*other, promoted.score))
-    });
+    let promoted = candidates(schedule, config.outermost(instance)).filter(|other| other.refusal.is_none());
+    let rival = promoted.min_by_key(|other| other.score).map(|weakest| (weakest.instance, weakest.score));
     let reason = match (own.refusal, rival) {
-        (None, _) if !schedule.placement.is_managed(primitive) => {
+        (None, _) if !schedule.state.is_controlled(primitive) => {
             conditions::of_resource(schedule, primitive).into_iter().next()
         }
         (None, _) => Some(Reason::plain(ReasonKind::BestPromotionScore)),
@@ -42,10 +40,6 @@ pub(super) fn candidacy(schedule: &Schedule, primitive: ResourceIdx) -> Option<C
             Some(Reason::plain(ReasonKind::PromotionTie))
         }
         (Some(Refusal::PromotedNodeMax), _) => cause(schedule, instance, None),
-        (Some(Refusal::NodeUnavailable), _) => Some(Reason::plain(ReasonKind::NodeUnavailable)),
-        (Some(Refusal::NotPlaced), _) => {
-            obstacles::idle(schedule, instance).and_then(|member| obstacles::of_answer(schedule, &member))
-        }
         // A negative score rules the instance out, whatever the others have.
         (Some(Refusal::NegativeScore), _) => cause(schedule, instance, None),
         (Some(_), _) => cause(schedule, instance, rival.map(|(rival, _)| rival)),
@@ -54,51 +48,25 @@ pub(super) fn candidacy(schedule: &Schedule, primitive: ResourceIdx) -> Option<C
         node: name.to_string(),
         chosen: own.refusal.is_none(),
         score: own.score.value(),
-        steps: steps(schedule, instance, node, own)
-            .into_iter()
-            .map(|step| Step::new(schedule, instance, node, step))
-            .collect(),
+        steps: own.steps.iter().copied().map(|step| Step::new(schedule, instance, node, step)).collect(),
         reason: reason.unwrap_or_else(|| Reason::plain(ReasonKind::OtherScores)),
     })
 }
 
-/// The steps to a promotion score: those of the instance's bid, and then those of the clone on its node.
-fn steps(schedule: &Schedule, instance: ResourceIdx, node: NodeIdx, own: &Promotion) -> Vec<ScoreStep> {
-    let mut steps = own.bid.clone();
-    let table = schedule.placement.scores(schedule.state.config.outermost(instance));
-    let bid = steps.last().and_then(|step| step.to).unwrap_or_default();
-    if bid < Score::ZERO || table.score(node) != Some(own.score) {
-        return steps;
-    }
-
-    // The clone's table receives the bid later, so its earlier totals lack it.
-    let bid_position = table.steps(node).position(|step| step.reason == ScoreReason::Bid(instance));
-    for (position, step) in table.steps(node).enumerate() {
-        let lacks_bid = Some(position) < bid_position || step.reason == ScoreReason::Base;
-        let from = steps.last().and_then(|last| last.to);
-        let to = step.to.map(|score| if lacks_bid { score + bid } else { score });
-        if from != to {
-            steps.push(ScoreStep { reason: step.reason, from, to });
-        }
-    }
-    steps
-}
-
-fn promotion(schedule: &Schedule, instance: ResourceIdx) -> Option<&Promotion> {
-    schedule.placement.decision(instance).promotion.as_deref()
+fn candidates(schedule: &Schedule, clone: ResourceIdx) -> impl Iterator<Item = &Candidate> {
+    schedule
+        .state
+        .resource(clone)
+        .children
+        .iter()
+        .filter_map(|instance| schedule.placement.candidate(*instance))
 }
 
 /// The placed instance of a clone or bundle that comes first for promotion.
 pub(super) fn candidate(schedule: &Schedule, resource: ResourceIdx) -> Option<ResourceIdx> {
-    let clone = schedule
-        .state
-        .resource(resource)
-        .as_bundle()
-        .and_then(|bundle| bundle.inner_clone)
-        .unwrap_or(resource);
-    let mut instances = schedule.placement.children(clone).iter().copied();
-    instances
-        .find(|instance| promotion(schedule, *instance).is_some_and(|promotion| promotion.node.is_some()))
+    let all = candidates(schedule, schedule.state.config.service(resource));
+    all.min_by_key(|candidate| (candidate.refusal.is_some(), Reverse(candidate.score)))
+        .map(|best| best.instance)
 }
 
 /// What forbids the promotion of an instance, or else the largest score against it or for the promoted `rival`.
@@ -109,12 +77,14 @@ pub(super) fn cause(schedule: &Schedule, own: ResourceIdx, rival: Option<Resourc
     if let Some(reason) = general.next() {
         return Some(reason);
     }
-    match promotion(schedule, own)?.refusal? {
-        Refusal::NoQuorum => Some(conditions::no_quorum(true)),
+    match schedule.placement.candidate(own)?.refusal? {
+        Refusal::NoQuorum => Some(conditions::no_quorum(
+            schedule.state.config.options.no_quorum_policy == QuorumPolicy::Freeze,
+        )),
         Refusal::PromotedMax | Refusal::PromotedNodeMax if rival.is_none() => {
             Some(Reason::new("promoted-max", ReasonKind::PromotedMaxReached, None))
         }
-        Refusal::NotPlaced | Refusal::Unmanaged | Refusal::NodeUnavailable => None,
+        Refusal::Unmanaged => None,
         Refusal::NegativeScore | Refusal::PromotedMax | Refusal::PromotedNodeMax => {
             let against = weights(schedule, own).into_iter().map(|(weight, reason)| (-weight, reason));
             let holding = rival.into_iter().flat_map(|rival| weights(schedule, rival));
@@ -127,8 +97,10 @@ pub(super) fn cause(schedule: &Schedule, own: ResourceIdx, rival: Option<Resourc
 /// The weight of the agent's promotion scores against an instance. The agent knows which copy of the data is newest.
 fn of_agent(schedule: &Schedule, own: ResourceIdx, rival: Option<ResourceIdx>) -> (i64, Reason) {
     let score = |instance| {
-        let step = promotion(schedule, instance)?
-            .bid
+        let step = schedule
+            .placement
+            .candidate(instance)?
+            .steps
             .first()
             .filter(|step| step.reason == ScoreReason::AgentScore)?;
         Some(i64::from(step.to?.value()))
@@ -148,15 +120,10 @@ fn of_agent(schedule: &Schedule, own: ResourceIdx, rival: Option<ResourceIdx>) -
 
 /// What everything but the agent adds to the promotion score of an instance.
 fn weights(schedule: &Schedule, instance: ResourceIdx) -> Vec<(i64, Reason)> {
-    let Some(Promotion { node: Some(node), bid, .. }) = promotion(schedule, instance) else {
-        return Vec::new();
-    };
-    let of_clone = schedule.placement.scores(schedule.state.config.outermost(instance)).steps(*node);
-    // A negative bid decides alone.
-    let counts_clone = bid.last().is_some_and(|step| step.to >= Some(Score::ZERO));
-    let steps = bid.iter().copied().chain(of_clone.filter(|_| counts_clone));
-    let others = steps.filter(|step| {
-        !matches!(step.reason, ScoreReason::AgentScore | ScoreReason::NoAgentScore | ScoreReason::Bid(_))
-    });
-    others.filter_map(|step| weighed(schedule, instance, *node, step)).collect()
+    let Some(candidate) = schedule.placement.candidate(instance) else { return Vec::new() };
+    let others = candidate
+        .steps
+        .iter()
+        .filter(|step| !matches!(step.reason, ScoreReason::AgentScore | ScoreReason::NoAgentScore));
+    others.filter_map(|step| weighed(schedule, instance, candidate.node, *step)).collect()
 }

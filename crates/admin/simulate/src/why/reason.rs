@@ -94,9 +94,6 @@ pub enum ReasonKind {
         exit_reason: Option<String>,
     },
     NodeUnavailable,
-    ParentExcluded {
-        resource: String,
-    },
     BundleNode,
     NeedsClusterNode,
     InsideNode {
@@ -254,9 +251,6 @@ pub enum ReasonKind {
     // The choice between instances that could be promoted.
     BestPromotionScore,
     PromotionTie,
-
-    /// The scheduler has not followed all chains of optional colocations.
-    ColocationLimit,
 }
 
 impl ReasonKind {
@@ -330,7 +324,6 @@ impl fmt::Display for ReasonKind {
                 f.write_str(&parenthesized(exit_reason.as_ref()))
             }
             Self::NodeUnavailable => write!(f, "the node is not available"),
-            Self::ParentExcluded { resource } => write!(f, "{resource} as a whole may not run there"),
             Self::BundleNode => write!(f, "a bundle node runs only the instance of its own replica"),
             Self::NeedsClusterNode => write!(f, "it cannot run on a remote or guest node"),
             Self::InsideNode { node } => write!(f, "its container meta attribute confines it to {node}"),
@@ -462,10 +455,6 @@ impl fmt::Display for ReasonKind {
                 f,
                 "another instance has the same promotion score, and is already promoted or comes first"
             ),
-            Self::ColocationLimit => write!(
-                f,
-                "too many chains of colocations; optional ones count only between the resources that they name"
-            ),
         }
     }
 }
@@ -551,14 +540,9 @@ pub struct Colocation {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ColocationOrigin {
-    Constraint {
-        id: String,
-        is_negative: bool,
-    },
+    Constraint { id: String, is_negative: bool },
     Group,
     Container,
-    /// Any other colocation that the scheduler creates.
-    Implicit,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -574,7 +558,6 @@ impl fmt::Display for Colocation {
         match origin {
             ColocationOrigin::Group => write!(f, "{dependent} follows group member {primary}"),
             ColocationOrigin::Container => write!(f, "{dependent} runs in container {primary}"),
-            ColocationOrigin::Implicit => write!(f, "{dependent} is implicitly colocated with {primary}"),
             ColocationOrigin::Constraint { id, is_negative } => {
                 let relation = if *is_negative { "apart from" } else { "with" };
                 let instance = match primary_role {

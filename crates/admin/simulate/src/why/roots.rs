@@ -92,7 +92,7 @@ impl<'a> Roots<'a> {
     fn examine(&self, Dependency { resource, needs_promotion }: Dependency) -> Option<Root> {
         let (schedule, state) = (self.schedule, &self.schedule.state);
         if let Some(instance) = promotion::candidate(schedule, resource).filter(|_| needs_promotion) {
-            let node = schedule.placement.decision(instance).promotion.as_ref()?.node?;
+            let node = schedule.placement.candidate(instance)?.node;
             return Some(Root {
                 resource: state.resource(resource).id.to_string(),
                 unpromoted_on: Some(state.node_name(node).to_string()),

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use base::{INFINITY, Task};
-use scheduler::actions::Phase;
+use scheduler::plan::Phase;
 use status::Remedy;
 
 use super::reason::{Colocation, ColocationOrigin};
@@ -123,9 +123,6 @@ pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&R
     let of_actions = answer.action_reasons().into_iter().filter(|reason| Some(*reason) != obstacle);
     for reason in answer.reasons.iter().chain(obstacle).chain(of_actions) {
         let _ = writeln!(out, "  Reason: {reason}");
-    }
-    if let Some(limit) = &answer.limit {
-        let _ = writeln!(out, "  Warning: {limit}");
     }
     if let Some(Progress::WaitsForFencing { node, chain }) = &answer.progress
         && chain.len() > 1
@@ -277,7 +274,6 @@ mod tests {
             nodes: vec![place("n1", Some(unclean)), place("n2", None)],
             actions: Vec::new(),
             promotion: None,
-            limit: None,
         };
         let said = "web (ocf:x:y): state unknown. It was active on n1, which is unclean, and will start on n2 once n1 has been fenced.";
         assert_eq!(headline(&found), said);

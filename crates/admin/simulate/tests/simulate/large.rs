@@ -48,16 +48,12 @@ fn constraint(kind: &str, first: usize, then: usize) -> String {
     }
 }
 
-/// The number of scheduled starts, and whether the bound on following colocations was reached.
-fn decide(doc: &Document) -> (usize, bool) {
+/// The number of scheduled starts.
+fn decide(doc: &Document) -> usize {
     let request = Request { process: true, quiet: true, now_s: 17_810_000_000, ..Request::default() };
     let run = sim::run(doc, &request).expect("a CIB");
     let schedule = run.decided.expect("a decision");
-    let starts = schedule.agent_calls().filter(|call| call.task == base::Task::Start).count();
-    (
-        starts,
-        schedule.messages().any(|message| message.text.starts_with("Too many interdependent colocations")),
-    )
+    schedule.agent_calls().filter(|call| call.task == base::Task::Start).count()
 }
 
 #[test]
@@ -65,7 +61,7 @@ fn chains_are_walked_once() {
     const LENGTH: usize = 10_000;
     for kinds in [&["order"][..], &["colocation"], &["order", "colocation"]] {
         let pairs = (1..LENGTH).flat_map(|then| kinds.iter().map(move |k| constraint(k, then - 1, then)));
-        assert_eq!(decide(&cib(LENGTH, &pairs.collect::<String>())), (LENGTH, false), "{kinds:?}");
+        assert_eq!(decide(&cib(LENGTH, &pairs.collect::<String>())), LENGTH, "{kinds:?}");
     }
 }
 
@@ -73,17 +69,17 @@ fn chains_are_walked_once() {
 fn a_loop_of_orderings_starts_nothing_twice_and_ends() {
     const LENGTH: usize = 2_000;
     let pairs = (0..LENGTH).map(|first| constraint("order", first, (first + 1) % LENGTH));
-    let (starts, _) = decide(&cib(LENGTH, &pairs.collect::<String>()));
+    let starts = decide(&cib(LENGTH, &pairs.collect::<String>()));
     assert_eq!(starts, LENGTH);
 }
 
 #[test]
-fn colocations_between_all_pairs_reach_the_bound() {
+fn colocations_between_all_pairs_count_once() {
     for (all, kinds) in [(16, &["colocation", "order"][..]), (60, &["colocation"])] {
         let pairs = (0..all).flat_map(|a| (0..all).filter(move |b| *b != a).map(move |b| (a, b)));
         let constraints: String =
             pairs.flat_map(|(a, b)| kinds.iter().map(move |k| constraint(k, a, b))).collect();
-        assert_eq!(decide(&cib(all, &constraints)), (all, true));
+        assert_eq!(decide(&cib(all, &constraints)), all);
     }
 }
 
@@ -98,5 +94,5 @@ fn a_large_cloned_group_starts() {
          <nvpair id='b' name='clone-node-max' value='{INSTANCES}'/></meta_attributes>\
          <group id='g'>{members}</group></clone>"
     );
-    assert_eq!(decide(&with_resources(&clone, "")), (INSTANCES * MEMBERS, false));
+    assert_eq!(decide(&with_resources(&clone, "")), INSTANCES * MEMBERS);
 }

@@ -54,7 +54,8 @@ const FREE: &str = "r0@n1 r1@n2 r2@n1 r3@n2";
 fn an_overflowing_number_does_not_request_fencing() {
     for (value, expected) in [("1", true), ("yes", true), ("0", false), ("99999999999999999999", false)] {
         let pair = format!("<instance_attributes id='i'><nvpair id='t' name='terminate' value='{value}'/>");
-        let text = cib(&primitive("r0"), "", "").replace("value='false'", "value='true'").replace(
+        let device = "<primitive id='fence' class='stonith' type='fence_dummy'/>";
+        let text = cib(device, "", "").replace("value='false'", "value='true'").replace(
             "<node id='1' uname='n1'/>",
             &format!("<node id='1' uname='n1'>{pair}</instance_attributes></node>"),
         );
@@ -62,7 +63,7 @@ fn an_overflowing_number_does_not_request_fencing() {
         let run = sim::run(&doc, &Request::full(1_785_000_000, None)).unwrap_or_else(|e| panic!("{e}"));
         let schedule = run.decided.unwrap_or_else(|| panic!("no decision"));
         assert_eq!(
-            schedule.actions().ids().any(|action| schedule.actions().task(action) == base::Task::Fence),
+            schedule.graph.actions.iter().any(|action| action.task() == base::Task::Fence),
             expected,
             "{value}"
         );

@@ -12,7 +12,7 @@ mod reasons;
 use std::fmt::Display;
 
 use event_log::history::GapReason;
-use simulate::why::{Displaced, Displacement, ReasonKind};
+use simulate::why::{Displaced, Displacement};
 use snapshot::{LeftOver, MissingAgent, Obstacle, Warning, WarningKind};
 use status::Remedy;
 use status::silenced::Topic;
@@ -125,9 +125,6 @@ impl Translate for Warning {
             WarningKind::Displaced(displaced) => displaced.spanish(),
             WarningKind::NotEnabledAtBoot { node } => {
                 format!("Los servicios del clúster no están habilitados en el arranque de {node}")
-            }
-            WarningKind::ColocationLimit { resource } => {
-                format!("{resource}: {}", ReasonKind::ColocationLimit.spanish())
             }
             WarningKind::FenceRace => {
                 "No hay retardo de fencing: si los dos nodos pierden el contacto, ambos pueden recibir fencing".into()
@@ -323,7 +320,8 @@ mod tests {
 
     #[test]
     fn nested_reasons_are_translated() {
-        let location = ReasonKind::Location { constraint: "here".into(), rule: None, facts: Vec::new() };
+        let location =
+            simulate::why::ReasonKind::Location { constraint: "here".into(), rule: None, facts: Vec::new() };
         let kind = WarningKind::NoFailover {
             node: "n1".into(),
             resources: vec!["web".into()],

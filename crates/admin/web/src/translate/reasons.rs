@@ -72,7 +72,6 @@ impl Translate for ReasonKind {
             Self::PromotionTicketNotGranted { ticket } => format!("el ticket {ticket} del rol Promoted no está concedido"),
             Self::Failure { failure: kind, nodes, exit_reason } => failure(*kind, nodes) + &parenthesized(exit_reason.as_ref()),
             Self::NodeUnavailable => "el nodo no está disponible".into(),
-            Self::ParentExcluded { resource } => format!("{resource} en su conjunto no puede ejecutarse en ese nodo"),
             Self::BundleNode => "un nodo de bundle solo ejecuta la instancia de su propia réplica".into(),
             Self::NeedsClusterNode => "no puede ejecutarse en un nodo remoto o invitado".into(),
             Self::InsideNode { node } => format!("su metaatributo container lo limita a {node}"),
@@ -147,7 +146,6 @@ impl Translate for ReasonKind {
             Self::Ordering => "lo exige el orden respecto a otra acción".into(),
             Self::BestPromotionScore => "ninguna instancia apta que queda sin promover tiene mayor puntuación de promoción".into(),
             Self::PromotionTie => "otra instancia tiene la misma puntuación de promoción, y ya está promovida o va antes".into(),
-            Self::ColocationLimit => "demasiadas cadenas de colocaciones; las opcionales solo cuentan entre los recursos que nombran".into(),
         }
     }
 }
@@ -158,7 +156,6 @@ impl Translate for Colocation {
         let text = match origin {
             ColocationOrigin::Group => format!("{dependent} va después de {primary} en su grupo"),
             ColocationOrigin::Container => format!("{dependent} pertenece al contenedor {primary}"),
-            ColocationOrigin::Implicit => format!("{dependent} debe ejecutarse junto a {primary}"),
             ColocationOrigin::Constraint { id, is_negative } => {
                 let relation = if *is_negative { "separado de" } else { "junto a" };
                 let roles = [

@@ -315,7 +315,7 @@ fn placement(snapshot: &Snapshot, answer: &Answer, is_first: bool, view: &View, 
                         (say!(l, " waits for the fencing of {node}.", " espera al fencing de {node}."))
                     }
                 }
-                @for reason in answer.reasons.iter().chain(answer.action_reasons()).chain(&answer.limit) { li { (reason.kind.text(l)) @if let Some(next) = &reason.remedy { " " (fix(viewer, view, next)) } } }
+                @for reason in answer.reasons.iter().chain(answer.action_reasons()) { li { (reason.kind.text(l)) @if let Some(next) = &reason.remedy { " " (fix(viewer, view, next)) } } }
                 @if let Some(candidacy) = &answer.promotion { li { (l.say("Promotion: ", "Promoción: ")) (cause(l, snapshot, &candidacy.reason)) } }
                 @for group in answer.node_groups() { li { strong { (group.nodes.join(", ")) } (explanation(&group)) } }
             }

@@ -2,14 +2,13 @@
 //!
 //! Both answers are about one owner. Inheritance from a parent resource or from defaults is the scheduler's job.
 
-use std::cmp::Ordering;
+use std::cmp::Reverse;
 
 use base::iso8601::Time;
 use xml::{Document, Element, NodeId};
 
 use super::{NvPair, NvSet, SetKind, append_pair, own_pairs, sets};
 use crate::rules::{RuleInput, Verdict, evaluate};
-use crate::text::merge_sort;
 use crate::{FIRST_SET, id};
 
 /// A value that restores the built-in default.
@@ -24,14 +23,10 @@ pub fn ranked(owner: Element<'_>, kind: SetKind) -> Vec<NvSet<'_>> {
 fn rank<'a>(sets: impl Iterator<Item = NvSet<'a>>, kind: SetKind) -> Vec<NvSet<'a>> {
     let mut ranked: Vec<NvSet<'_>> = sets.filter_map(NvSet::resolved).collect();
     ranked.reverse();
-    if ranked.len() > 1 {
-        let is_first = |set: NvSet<'_>| kind == SetKind::ClusterProperties && set.id() == Some(FIRST_SET);
-        merge_sort(&mut ranked, &mut |a, b| match (is_first(a), is_first(b)) {
-            (true, _) => Ordering::Less,
-            (_, true) => Ordering::Greater,
-            _ => b.score().cmp(&a.score()),
-        });
-    }
+    ranked.sort_by_key(|set| {
+        let is_first = kind == SetKind::ClusterProperties && set.id() == Some(FIRST_SET);
+        Reverse((is_first, set.score()))
+    });
     ranked
 }
 

@@ -1,4 +1,4 @@
-//! The resources and nodes that a bundle implies (E2, E3).
+//! The resources and nodes that a bundle implies.
 //!
 //! The parameters built here enter digests, so any change to their text restarts existing containers.
 
@@ -16,7 +16,7 @@ use crate::ResourceIdx;
 
 const AUTHKEY: &str = "/etc/pacemaker/authkey";
 const DEFAULT_CONTROL_PORT: &str = "3121";
-/// Stands for the address of a replica that has none although the bundle has a range (E2.6).
+/// Stands for the address of a replica that has none although the bundle has a range.
 const NO_ADDRESS: &str = "(null)";
 
 /// Adds a bundle with all its parts. Returns `None` if it is invalid.
@@ -76,7 +76,7 @@ pub(super) fn add(
     Some(index)
 }
 
-/// Adds the resources that make up one replica (E2.4).
+/// Adds the resources that make up one replica.
 fn add_replica(
     config: &mut Configuration,
     source: &Source<'_>,
@@ -119,7 +119,7 @@ fn add_replica(
     replica
 }
 
-/// Ties an instance of the bundled primitive to the replica that runs it (E3.7).
+/// Ties an instance of the bundled primitive to the replica that runs it.
 fn attach_instance(
     config: &mut Configuration,
     replica: &mut Replica,
@@ -151,7 +151,7 @@ struct Source<'a> {
     has_primitive: bool,
 }
 
-/// A path of the host that is visible in a container (E3.4).
+/// A path of the host that is visible in a container.
 struct Mount<'a> {
     source: String,
     target: &'a str,
@@ -184,7 +184,7 @@ impl<'a> Source<'a> {
         self.network("control-port").unwrap_or(DEFAULT_CONTROL_PORT)
     }
 
-    /// How many replicas there are in all, on one host, and in the promoted role (E2.2).
+    /// How many replicas there are in all, on one host, and in the promoted role.
     fn limits(&self) -> Bundle {
         let limit =
             |name, minimum| self.engine.attr(name).map(|text| min_int(Some(text), minimum).unsigned_abs());
@@ -201,7 +201,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// The clone that holds the instances of the bundled primitive (E2.3).
+    /// The clone that holds the instances of the bundled primitive.
     fn inner_clone(&self, limits: &Bundle) -> Definition {
         let mut implied_meta = Table::from_iter([
             ("ordered", "true".to_string()),
@@ -221,7 +221,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// The IP address of each replica, if the bundle has a range (E2.6).
+    /// The IP address of each replica, if the bundle has a range.
     fn addresses(&self, count: u32) -> Vec<Option<Str>> {
         let mut addresses: Vec<Option<Str>> = Vec::new();
         for _ in 0..count {
@@ -233,7 +233,7 @@ impl<'a> Source<'a> {
         addresses
     }
 
-    /// The resource that gives a replica its IP address (E3.1).
+    /// The resource that gives a replica its IP address.
     fn ip(&self, address: Option<&str>) -> Definition {
         let netmask = self.network("host-netmask").or(Some("32"));
         let parameters =
@@ -241,7 +241,7 @@ impl<'a> Source<'a> {
         monitored_part(&format!("{}-ip-{}", self.id, address.unwrap_or(NO_ADDRESS)), "IPaddr2", parameters)
     }
 
-    /// The resource that runs a replica's container (E3.3).
+    /// The resource that runs a replica's container.
     fn container(&self, addresses: &[Option<Str>], number: usize) -> Definition {
         let mounts = self.mounts(number);
         let mount_points: Vec<&str> =
@@ -264,7 +264,7 @@ impl<'a> Source<'a> {
         monitored_part(&format!("{}-{}-{number}", self.id, self.engine_name), self.engine_name, parameters)
     }
 
-    /// The configured mounts of a replica, and those that Pacemaker Remote needs (E3.4).
+    /// The configured mounts of a replica, and those that Pacemaker Remote needs.
     fn mounts(&self, number: usize) -> Vec<Mount<'a>> {
         let shared = |source: &str, target, options| Mount {
             source: source.to_string(),
@@ -297,7 +297,7 @@ impl<'a> Source<'a> {
         mounts
     }
 
-    /// E3.5: each port of the host with that of the container.
+    /// Each port of the host with that of the container.
     fn ports(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
         let mappings =
             self.element.child("network").into_iter().flat_map(|all| all.children_named("port-mapping"));
@@ -308,7 +308,7 @@ impl<'a> Source<'a> {
         configured.chain(self.has_primitive.then_some((self.control_port(), self.control_port())))
     }
 
-    /// The options for the container runtime. They enter the digest, so any change restarts the containers (E3.6).
+    /// The options for the container runtime. They enter the digest, so any change restarts the containers.
     fn run_options(&self, mounts: &[Mount<'_>], addresses: &[Option<Str>], number: usize) -> String {
         let (id, network) = (self.id, self.engine.attr("network"));
         let mut text = String::new();

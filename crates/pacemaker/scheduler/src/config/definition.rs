@@ -1,4 +1,4 @@
-//! A resource as it is written or implied, before inheritance and defaults (C2, E1).
+//! A resource as it is written or implied, before inheritance and defaults.
 
 use base::Task;
 use cib_model::fast_hash::FastMap;
@@ -27,7 +27,7 @@ impl Agent {
         self.class.as_ref().is_some_and(|own| own.eq_ignore_ascii_case(class))
     }
 
-    /// Makes the agent visible to rules (V3.2).
+    /// Makes the agent visible to rules.
     pub(super) fn visible_in<'a>(&'a self, input: RuleInput<'a>) -> RuleInput<'a> {
         RuleInput {
             class: self.class.as_deref(),
@@ -44,7 +44,7 @@ pub struct Definition {
     /// `None` for an implied resource and for a top-level orphan.
     pub element: Option<xml::NodeId>,
     pub template: Option<xml::NodeId>,
-    /// The XML attributes (C2.2).
+    /// The XML attributes.
     pub attributes: Table,
     pub agent: Agent,
     pub operations: Vec<Operation>,
@@ -82,7 +82,7 @@ impl Definition {
                 messages.error(format!("No template named '{name}'"));
                 return None;
             };
-            // The primitive's operations are combined with those of its template (C2.2).
+            // The primitive's operations are combined with those of its template.
             let lists = element.child("operations").zip(found.child("operations"));
             let inherits =
                 lists.is_none_or(|(own, other)| own.attr("id-ref").or(other.attr("id-ref")).is_none());
@@ -111,7 +111,7 @@ impl Definition {
         ]))
     }
 
-    /// The connection to a guest or bundle node (E1.2, E3.2).
+    /// The connection to a guest or bundle node.
     pub(super) fn connection(
         id: &str,
         launcher: &str,
@@ -126,7 +126,7 @@ impl Definition {
         }
     }
 
-    /// The connection that a primitive implies if it launches a guest node (E1).
+    /// The connection that a primitive implies if it launches a guest node.
     pub(super) fn guest_connection(launcher: Element<'_>) -> Option<Definition> {
         let written = |name| {
             own_pairs(launcher, SetKind::Meta)
@@ -145,7 +145,7 @@ impl Definition {
         Some(connection)
     }
 
-    /// The definition as one element, with its template merged in (C2.2).
+    /// The definition as one element, with its template merged in.
     pub fn to_xml(&self, cib: &Document) -> Document {
         if let (Some(element), None) = (self.element, self.template) {
             return cib.extract(element);
@@ -183,7 +183,7 @@ impl Definition {
         doc
     }
 
-    /// The definition of an operation (C6.1).
+    /// The definition of an operation.
     pub fn operation(&self, task: &Task, interval_ms: u32) -> Option<&Operation> {
         let find = |name: &str, interval_ms| {
             self.operations.iter().find(|op| op.interval_ms == interval_ms && op.task.as_str() == name)
@@ -213,7 +213,7 @@ impl Definition {
     }
 }
 
-/// Adds the values in the owners' sets for the names that have none yet (V2). Returns whether any set has a rule.
+/// Adds the values in the owners' sets for the names that have none yet. Returns whether any set has a rule.
 pub(crate) fn add_values<'a>(
     cib: &Document,
     owners: impl IntoIterator<Item = &'a xml::NodeId>,

@@ -1,4 +1,4 @@
-//! Validates primitives, groups and clones before they get their indexes (C2, C4, C5).
+//! Validates primitives, groups and clones before they get their indexes.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use super::resource::UniquenessSource;
 use super::{CloneSettings, Configuration, Definition, Details, GroupSettings, Kind, Resource, meta};
 use crate::Messages;
 
-/// The most instances of a clone or replicas of a bundle, so that a typo cannot exhaust memory (C5.2, E2.1).
+/// The most instances of a clone or replicas of a bundle, so that a typo cannot exhaust memory.
 pub(super) const INSTANCES_MAX: u32 = 1000;
 
 /// A valid resource that is not yet part of the configuration.
@@ -31,7 +31,7 @@ impl Draft {
         Draft { resource: meta::resolve(config, definition, Kind::Primitive, ancestors), parts: Vec::new() }
     }
 
-    /// Makes the primitives anonymous whose agents cannot tell instances apart (C4.3). Returns why they were unique, if any were.
+    /// Makes the primitives anonymous whose agents cannot tell instances apart. Returns why they were unique, if any were.
     fn force_anonymous(&mut self) -> Option<UniquenessSource> {
         let resource = &mut self.resource;
         if resource.is_primitive() && resource.is_unique && !can_be_unique(&resource.definition) {
@@ -42,7 +42,7 @@ impl Draft {
     }
 }
 
-/// Whether a primitive's agent can tell instances apart (C4.3).
+/// Whether a primitive's agent can tell instances apart.
 fn can_be_unique(primitive: &Definition) -> bool {
     primitive.agent.has_class("ocf") || primitive.agent.has_class("stonith")
 }
@@ -59,7 +59,7 @@ pub(super) fn read(
         return group(config, definition, element, templates, ancestors);
     }
     if ancestors.iter().any(|ancestor| ancestor.is_promotable) && !definition.agent.has_class("ocf") {
-        // Without any fence device, no fencing is scheduled (C1.4).
+        // Without any fence device, no fencing is scheduled.
         config.has_fence_device |= definition.agent.has_class("stonith");
         let (id, class) = (&definition.id, definition.agent.class.as_deref().unwrap_or("unknown"));
         // Upstream's message names the first instance.
@@ -74,7 +74,7 @@ pub(super) fn read(
     Some(Draft::primitive(config, definition, ancestors))
 }
 
-/// Reads a group and its members (C2.4).
+/// Reads a group and its members.
 fn group(
     config: &mut Configuration,
     definition: Definition,
@@ -137,7 +137,7 @@ pub(super) fn clone(
             .warning(format!("Limiting {id} to {most} instances: clone-max {} is too large", settings.max));
         settings.max = most;
     }
-    // A little stickiness keeps instances from changing places for no gain (C5.3).
+    // A little stickiness keeps instances from changing places for no gain.
     meta.set("globally-unique", resource.is_unique.to_string());
     meta.add("resource-stickiness", "1");
     resource.details = Details::Clone(settings);
@@ -147,7 +147,7 @@ pub(super) fn clone(
 
     let mut overruled_uniqueness = instance.force_anonymous();
     if resource.is_promotable {
-        // C4.3 also counts the members that C4.1 has rejected.
+        // The members that were rejected as not promotable count too.
         let ancestors = [&[&instance.resource, &resource], ancestors].concat();
         let members = content
             .children_named("primitive")

@@ -1,4 +1,4 @@
-//! The effective meta attributes of a resource, and their meaning (C3).
+//! The effective meta attributes of a resource, and their meaning.
 
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ pub(super) fn resolve(
     let mut utilization = Table::default();
     definition.add_values(&config.cib, SetKind::Utilization, &input, &mut config.recheck, &mut utilization);
 
-    // Rules in parameters affect the recheck time only when the parameters are used (GR6.2).
+    // Rules in parameters affect the recheck time only when the parameters are used.
     let mut unused = Recheck::new(config.settings.now_s);
     let recheck = if connects_remote_node { &mut config.recheck } else { &mut unused };
     let (mut parameters, mut has_rules) = (Table::default(), false);
@@ -105,7 +105,7 @@ pub(super) fn resolve(
     }
 }
 
-/// The effective meta attributes (C3.1), and the source of `globally-unique` among them.
+/// The effective meta attributes, and the source of `globally-unique` among them.
 pub(super) fn effective_meta(
     config: &mut Configuration,
     definition: &Definition,
@@ -122,7 +122,7 @@ pub(super) fn effective_meta(
     }
     meta.fill_from(&inherited);
     add_values(cib, &config.resource_defaults, SetKind::Meta, &input, recheck, &mut meta);
-    // The parent's table also has the implied value (C5.3).
+    // The parent's table also has the implied value.
     let source = if meta.contains("globally-unique") {
         UniquenessSource::Configured
     } else {
@@ -144,7 +144,7 @@ fn multiple_active(text: Option<&str>) -> MultipleActive {
     text.and_then(|text| keyword(text, &words)).unwrap_or(MultipleActive::StopStart)
 }
 
-/// The highest role that `target-role` permits (C3.5).
+/// The highest role that `target-role` permits.
 fn role_limit(
     config: &mut Configuration,
     id: &str,
@@ -164,7 +164,7 @@ fn role_limit(
     None
 }
 
-/// What must be assured before the resource may start: nothing, quorum, fencing or unfencing (C3.6).
+/// What must be assured before the resource may start: nothing, quorum, fencing or unfencing.
 fn requires(
     config: &mut Configuration,
     id: &str,

@@ -1,4 +1,4 @@
-//! The configuration stage: which nodes and resources exist, and with which settings (V, C, E).
+//! The configuration stage: which nodes and resources exist, and with which settings.
 
 mod bundle;
 mod definition;
@@ -45,15 +45,15 @@ pub struct Configuration {
     pub settings: Settings,
     pub options: Options,
     pub nodes: IndexVec<NodeIdx, Node>,
-    /// The order in which nodes are considered, which breaks ties (T2.1).
+    /// The order in which nodes are considered, which breaks ties.
     pub node_order: Vec<NodeIdx>,
     pub dc: Option<NodeIdx>,
     pub resources: IndexVec<ResourceIdx, Resource>,
-    /// The top-level resources in resource order (P1.1). Their indexes ascend in configuration order.
+    /// The top-level resources in resource order. Their indexes ascend in configuration order.
     pub top_level: Vec<ResourceIdx>,
-    /// For each template that is used, the configured IDs of its primitives (C7.3).
+    /// For each template that is used, the configured IDs of its primitives.
     pub template_users: FastMap<Str, Vec<Str>>,
-    /// Whether there is any means of fencing (C1.4).
+    /// Whether there is any means of fencing.
     pub has_fence_device: bool,
     pub messages: Messages,
     pub recheck: Recheck,
@@ -100,7 +100,14 @@ pub fn read(mut cib: Arc<Document>, settings: &Settings) -> Configuration {
     };
     config.has_fence_device = config.options.have_watchdog;
     nodes::read(&mut config, &cib);
-    tree::read(&mut config, &cib);
+
+    let inventory = tree::Inventory::of(&mut config, &cib);
+    for name in inventory.node_names() {
+        nodes::imply(&mut config, name);
+    }
+    inventory.expand(&mut config);
+    config.top_level.sort_by_key(|top| std::cmp::Reverse(config.resources[*top].priority));
+
     config.dc = cib.root_element().attr("dc-uuid").and_then(|id| config.node_with_id(id));
     config
 }
@@ -154,9 +161,15 @@ impl Configuration {
         self.resources[self.outermost(resource)].is_promotable
     }
 
-    /// The resource that is banned for a failure of this primitive (H4.4).
+    /// The resource that is banned for a failure of this primitive.
     pub fn ban_target(&self, primitive: ResourceIdx) -> ResourceIdx {
-        if self.resources[primitive].is_unique { primitive } else { self.outermost(primitive) }
+        let whole = self.outermost(primitive);
+        if self.resources[primitive].is_unique && self.has_unique_parts(whole) { primitive } else { whole }
+    }
+
+    /// Whether the primitives keep their IDs on any node. Those that are unique by themselves do so even in an anonymous clone.
+    pub(crate) fn has_unique_parts(&self, whole: ResourceIdx) -> bool {
+        self.resources[whole].is_unique || self.primitives(whole).all(|part| self.resources[part].is_unique)
     }
 
     /// The resource and its descendants, each before its children.
@@ -174,12 +187,65 @@ impl Configuration {
         self.subtree(resource).filter(|part| self.resources[*part].is_primitive())
     }
 
-    /// What a rule sees if only dates are visible (V3.2).
+    /// The instances of a clone, or the containers of a bundle. Any other resource has none.
+    pub fn instances(&self, resource: ResourceIdx) -> &[ResourceIdx] {
+        match &self.resources[resource].details {
+            Details::Clone(_) => &self.resources[resource].children,
+            Details::Bundle(bundle) => &bundle.containers,
+            Details::Primitive | Details::Group(_) => &[],
+        }
+    }
+
+    /// The resource, or for a bundle the clone of its primitive.
+    pub fn service(&self, resource: ResourceIdx) -> ResourceIdx {
+        self.resources[resource].as_bundle().and_then(|bundle| bundle.inner_clone).unwrap_or(resource)
+    }
+
+    /// The members of a group, or else the resource itself.
+    pub(crate) fn members<'a>(&'a self, resource: &'a ResourceIdx) -> &'a [ResourceIdx] {
+        match self.resources[*resource].details {
+            Details::Group(_) => &self.resources[*resource].children,
+            _ => std::slice::from_ref(resource),
+        }
+    }
+
+    /// Whether an ordering between two resources relates only their instances on the same node.
+    pub(crate) fn are_interleaved(&self, first: ResourceIdx, then: ResourceIdx) -> bool {
+        self.resources[then].interleave
+            && !self.instances(first).is_empty()
+            && !self.instances(then).is_empty()
+    }
+
+    /// Whether the resource is the clone of a bundle's primitive, or one of its instances.
+    pub(crate) fn is_inside_container(&self, resource: ResourceIdx) -> bool {
+        self.resources[resource].parent.is_some()
+            && self.is_in_bundle(resource)
+            && self.resources[self.outermost(resource)].as_clone().is_some()
+    }
+
+    /// The connection of the node inside which the `container` meta attribute puts a primitive.
+    pub(crate) fn enclosing_connection(&self, primitive: ResourceIdx) -> Option<ResourceIdx> {
+        let launcher =
+            self.resources[primitive].launcher.filter(|_| !self.resources[primitive].is_connection)?;
+        let mut candidates = std::iter::once(&launcher).chain(&self.resources[launcher].launched).copied();
+        candidates.find(|candidate| self.resources[*candidate].is_connection)
+    }
+
+    /// Whether a primitive needs the fencer or the controller on its node. A guest node's connection runs beside its launcher.
+    pub(crate) fn needs_cluster_node(&self, primitive: ResourceIdx) -> bool {
+        let resource = &self.resources[primitive];
+        let launches_guest = resource.launched.iter().any(|launched| self.resources[*launched].is_connection);
+        resource.is_fence_device
+            || resource.is_connection
+            || (launches_guest && !self.is_in_bundle(primitive))
+    }
+
+    /// What a rule sees if only dates are visible.
     pub fn rule_input(&self) -> RuleInput<'static> {
         RuleInput::at(self.settings.now())
     }
 
-    /// The parameters of a resource on a node with these attributes (C3.2).
+    /// The parameters of a resource on a node with these attributes.
     pub fn parameters(
         &self,
         resource: ResourceIdx,
@@ -208,7 +274,7 @@ fn section<'a>(cib: &'a Document, name: &str) -> Option<Element<'a>> {
     cib.root_element().path(&["configuration", name])
 }
 
-/// The meaning of a keyword in any case (V1.7).
+/// The meaning of a keyword in any case.
 pub(crate) fn keyword<T: Copy>(text: &str, words: &[(&str, T)]) -> Option<T> {
     words.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)).map(|(_, meaning)| *meaning)
 }

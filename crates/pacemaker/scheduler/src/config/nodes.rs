@@ -1,4 +1,4 @@
-//! The nodes that are listed or implied (N1).
+//! The nodes that are listed or implied.
 
 use base::Score;
 use cib_model::fast_hash::FastMap;
@@ -28,12 +28,12 @@ pub struct Node {
     pub kind: NodeKind,
     /// Whether it has an element in `<nodes>`.
     pub is_listed: bool,
-    /// The `score` attribute. The node's state has the base score in effect (N1.3).
+    /// The `score` attribute. The node's state has the base score in effect.
     pub configured_score: Score,
     pub connection: Option<ResourceIdx>,
     /// For a bundle node: the bundle and the number of the replica.
     pub replica: Option<(ResourceIdx, usize)>,
-    /// The node's state has the attributes in effect (N1.4).
+    /// The node's state has the attributes in effect.
     pub configured_attributes: Table,
     pub utilization: Table,
 }
@@ -48,7 +48,7 @@ impl Node {
     }
 }
 
-/// Finds nodes without regard to case (V1.7).
+/// Finds nodes without regard to case.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Names {
     by_name: FastMap<Str, NodeIdx>,
@@ -73,7 +73,7 @@ fn lower_case(text: &str) -> Str {
     }
 }
 
-/// Reads the configured nodes (N1.1).
+/// Reads the configured nodes.
 pub(super) fn read(config: &mut Configuration, cib: &Document) {
     const KINDS: [(&str, NodeKind); 3] =
         [("member", NodeKind::Cluster), ("normal", NodeKind::Cluster), ("remote", NodeKind::Remote)];
@@ -114,7 +114,7 @@ pub(super) fn read(config: &mut Configuration, cib: &Document) {
     }
 }
 
-/// The node of a connection, which is added unless it exists (N1.2).
+/// The node of a connection, which is added unless it exists.
 pub(super) fn imply(config: &mut Configuration, name: &str) -> NodeIdx {
     config.node_named(name).unwrap_or_else(|| add(config, name, name, NodeKind::Remote))
 }

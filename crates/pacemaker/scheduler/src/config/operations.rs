@@ -1,4 +1,4 @@
-//! The definitions of operations, and their effective settings (C6).
+//! The definitions of operations, and their effective settings.
 
 use base::iso8601::Time;
 use base::{Task, parse_bool, parse_ms};
@@ -69,13 +69,13 @@ impl Operation {
         self.attributes.get("role")
     }
 
-    /// Whether this operation of a primitive replaces one of its template (C2.2).
+    /// Whether this operation of a primitive replaces one of its template.
     pub(super) fn overrides(&self, other: &Operation) -> bool {
         let is_special = |role: &&str| !matches!(Role::parse(role), Some(Role::Started | Role::Unpromoted));
         self.task == other.task && self.role_text().filter(is_special) == other.role_text().filter(is_special)
     }
 
-    /// Reports an `on-fail` attribute that C6.5 or F4.1 replaces.
+    /// Reports an `on-fail` attribute that cannot take effect.
     pub(super) fn check_on_fail(&self, config: &mut Configuration, id: &str) {
         let (Some(policy), task, true) = (self.attributes.get("on-fail"), &self.task, self.enabled) else {
             return;
@@ -118,7 +118,7 @@ impl Operation {
 /// The settings that an operation runs with.
 #[derive(Debug, Clone)]
 pub struct OperationSettings {
-    /// All settings, normalized by C6.3.
+    /// All settings, with times in milliseconds.
     pub meta: Table,
     pub timeout_ms: u32,
 }
@@ -144,7 +144,7 @@ impl OperationSettings {
             values
         };
 
-        // The most specific source of a setting wins (C6.2).
+        // The most specific source of a setting wins.
         let mut meta = operation.map(|op| op.attributes.clone()).unwrap_or_default();
         meta.fill_from(&values_of(operation.and_then(|op| op.element)));
         if is_probe && let Some(timeout) = timeout_of_most_frequent_monitor(definition) {
@@ -159,7 +159,7 @@ impl OperationSettings {
             meta.set("timeout", timeout);
         }
 
-        // The executor and the digests expect times in milliseconds (C6.3).
+        // The executor and the digests expect times in milliseconds.
         match interval_ms {
             0 => meta.remove("interval"),
             _ => meta.set("interval", interval_ms.to_string()),
@@ -193,7 +193,7 @@ fn timeout_of_most_frequent_monitor(definition: &Definition) -> Option<Str> {
     monitors.min_by_key(|op| op.interval_ms)?.attributes.get_str("timeout")
 }
 
-/// The delay that aligns a recurring operation with its `interval-origin` (C6.4).
+/// The delay that aligns a recurring operation with its `interval-origin`.
 fn delay_from_origin_ms(config: &Configuration, origin: &str, interval_ms: u32) -> Option<i64> {
     let origin = Time::parse(origin, config.settings.now().time()).ok()?;
     let delay_s = origin
@@ -203,7 +203,7 @@ fn delay_from_origin_ms(config: &Configuration, origin: &str, interval_ms: u32) 
     Some(delay_s * 1000)
 }
 
-/// Adjusts `on-fail` where the configured value does not suit the operation (C6.5).
+/// Adjusts `on-fail` where the configured value does not suit the operation.
 fn correct_on_fail(meta: &mut Table, definition: &Definition, operation: Option<&Operation>, task: &Task) {
     match (task, meta.get("on-fail")) {
         (Task::LrmDelete, _) => meta.set("on-fail", "ignore"),

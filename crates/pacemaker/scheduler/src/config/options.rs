@@ -1,4 +1,4 @@
-//! Cluster options (C1).
+//! Cluster options.
 
 use base::{INFINITY, Score};
 use cib_model::ClusterOptions;
@@ -36,12 +36,12 @@ pub enum HealthStrategy {
     Custom,
 }
 
-/// The options of C1.1, and the facts of C1.3 and C1.5.
+/// The cluster options that the scheduler uses, and the facts that qualify them.
 #[derive(Debug, Clone)]
 pub struct Options {
     pub values: ClusterOptions,
     pub has_quorum: bool,
-    /// The policy in effect (C1.3).
+    /// The policy in effect.
     pub no_quorum_policy: QuorumPolicy,
     pub symmetric: bool,
     pub maintenance_mode: bool,
@@ -63,7 +63,7 @@ pub struct Options {
     pub node_pending_timeout_ms: u32,
     pub placement_strategy: PlacementStrategy,
     pub health_strategy: HealthStrategy,
-    /// The scores of the health words (S5.1).
+    /// The scores of the health words.
     pub health: Health,
 }
 
@@ -121,12 +121,12 @@ impl Options {
         }
     }
 
-    /// The text of any option. Those of C1.1 have their default if they are missing or invalid.
+    /// The text of any option. Known ones have their default if they are missing or invalid.
     pub fn text(&self, name: &str) -> Option<&str> {
         self.values.get(name)
     }
 
-    /// Reads a score, which may be a health word (V1.3).
+    /// Reads a score, which may be a health word.
     pub fn score(&self, text: &str) -> Option<Score> {
         parse_score(text, &self.health).map(|score| Score::new(score.into()))
     }
@@ -136,7 +136,7 @@ fn choice<T: Copy>(values: &ClusterOptions, name: &str, words: &[(&str, T)]) -> 
     keyword(values.get(name)?, words)
 }
 
-/// What a partition without quorum does with its resources (C1.3).
+/// What a partition without quorum does with its resources.
 fn quorum_policy(
     cib: &Document,
     values: &ClusterOptions,
@@ -161,7 +161,7 @@ fn quorum_policy(
     }
 }
 
-/// How health attributes translate into scores (S5.1).
+/// How health attributes translate into scores.
 fn health(values: &ClusterOptions) -> (HealthStrategy, Health) {
     let words = [
         ("migrate-on-red", HealthStrategy::MigrateOnRed),
@@ -182,7 +182,7 @@ fn health(values: &ClusterOptions) -> (HealthStrategy, Health) {
     (strategy, Health { red, yellow, green })
 }
 
-/// Whether the configuration calls for unfencing anywhere (C1.5).
+/// Whether the configuration calls for unfencing anywhere.
 fn uses_unfencing(cib: &Document) -> bool {
     let sections = ["resources", "rsc_defaults"].into_iter().filter_map(|name| section(cib, name));
     let sets = sections.flat_map(Element::descendants).filter_map(NvSet::of);

@@ -1,4 +1,4 @@
-//! The ways to handle a failed operation (F4.1).
+//! The ways to handle a failed operation.
 
 /// From the mildest to the most severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

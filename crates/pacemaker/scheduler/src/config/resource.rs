@@ -9,7 +9,7 @@ use cib_model::text::{Str, Table};
 use super::{Agent, Definition, Operation};
 use crate::{NodeIdx, ResourceIdx, Role};
 
-/// What a start or promotion needs (C3.6), in ascending order.
+/// What a start or promotion needs, in ascending order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Requires {
     Nothing,
@@ -18,7 +18,7 @@ pub enum Requires {
     Unfencing,
 }
 
-/// What to do with a resource that is found active on several nodes (H6.5).
+/// What to do with a resource that is found active on several nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MultipleActive {
     StopStart,
@@ -36,14 +36,14 @@ pub enum Details {
     Bundle(Box<Bundle>),
 }
 
-/// How the members of a group are tied to each other (C2.4).
+/// How the members of a group are tied to each other.
 #[derive(Debug, Clone, Copy)]
 pub struct GroupSettings {
     pub ordered: bool,
     pub colocated: bool,
 }
 
-/// Where a resource's value of `globally-unique` comes from (C4.2), in ascending order of precedence.
+/// Where a resource's value of `globally-unique` comes from, in ascending order of precedence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum UniquenessSource {
     /// The default, which depends on `clone-node-max`.
@@ -52,25 +52,25 @@ pub(super) enum UniquenessSource {
     Configured,
 }
 
-/// How many instances a clone has, and how they relate (C5.1).
+/// How many instances a clone has, and how they relate.
 #[derive(Debug, Clone, Copy)]
 pub struct CloneSettings {
     pub max: u32,
     pub node_max: u32,
     pub promoted_max: u32,
     pub promoted_node_max: u32,
-    /// Set if an agent has made the clone anonymous, to the reason why its primitive would have been unique (C4.3).
+    /// Set if an agent has made the clone anonymous, to the reason why its primitive would have been unique.
     pub(super) overruled_uniqueness: Option<UniquenessSource>,
     pub ordered: bool,
 }
 
-/// A bundle's limits, and the resources that it expands to (E2).
+/// A bundle's limits, and the resources that it expands to.
 #[derive(Debug, Clone)]
 pub struct Bundle {
     /// `docker` or `podman`.
     pub engine: &'static str,
     pub image: Option<Str>,
-    /// The configured number of replicas. There are fewer if C4.3 applies.
+    /// The configured number of replicas. There are fewer if the agent forces the clone to be anonymous.
     pub replicas_max: u32,
     pub replicas_per_host: u32,
     pub promoted_max: u32,
@@ -80,7 +80,7 @@ pub struct Bundle {
     pub containers: Vec<ResourceIdx>,
 }
 
-/// One container of a bundle, with the resources that belong to it (E2.4).
+/// One container of a bundle, with the resources that belong to it.
 #[derive(Debug, Clone)]
 pub struct Replica {
     pub address: Option<Str>,
@@ -103,14 +103,14 @@ pub struct Resource {
     pub definition: Arc<Definition>,
     pub details: Details,
     pub parent: Option<ResourceIdx>,
-    /// Instances are in numerical order, and the parts of a bundle in the order of E2.5.
+    /// Instances are in numerical order. A bundle has the parts of each replica, and then its clone.
     pub children: Vec<ResourceIdx>,
     pub launcher: Option<ResourceIdx>,
     /// The resources whose launcher this is.
     pub launched: Vec<ResourceIdx>,
     /// For a connection: its node.
     pub remote_node: Option<NodeIdx>,
-    /// The effective meta attributes (C3.1), without the instance number.
+    /// The effective meta attributes, without the instance number.
     pub meta: Arc<Table>,
     pub utilization: Table,
     /// The effective parameters, if no rule affects them.
@@ -122,13 +122,13 @@ pub struct Resource {
     pub is_promotable: bool,
     pub is_fence_device: bool,
     pub is_connection: bool,
-    /// A bundle's connection whose `addr` is `#uname` (E3.2).
+    /// A bundle's connection whose `addr` is `#uname`.
     pub uses_host_address: bool,
     pub priority: Score,
     pub stickiness: Score,
     pub migration_threshold: Score,
     pub multiple_active: MultipleActive,
-    /// The highest role that `target-role` permits (C3.5).
+    /// The highest role that `target-role` permits.
     pub role_limit: Option<Role>,
     pub requires: Requires,
     pub critical: bool,
@@ -137,7 +137,7 @@ pub struct Resource {
     pub allow_unhealthy_nodes: bool,
     /// `container-attribute-target` is `host`.
     pub uses_host_attributes: bool,
-    /// C3.7; 0 without one.
+    /// A connection's `reconnect_interval`; 0 without one.
     pub reconnect_interval_ms: u32,
     pub(crate) initial: InitialState,
 }
@@ -157,7 +157,7 @@ impl Resource {
         &self.definition.id
     }
 
-    /// The ID, without the instance number in an anonymous clone (SD1.3).
+    /// The ID, without the instance number in an anonymous clone.
     pub fn display_id(&self) -> &Str {
         if self.is_unique { &self.id } else { self.configured_id() }
     }
@@ -179,6 +179,11 @@ impl Resource {
         }
     }
 
+    /// Whether it is an orphan without a configuration, and not merely an instance beyond `clone-max`.
+    pub fn is_removed(&self) -> bool {
+        self.is_orphan && self.parent.is_none()
+    }
+
     pub fn is_primitive(&self) -> bool {
         self.kind() == Kind::Primitive
     }
@@ -193,6 +198,12 @@ impl Resource {
 
     pub fn as_bundle(&self) -> Option<&Bundle> {
         if let Details::Bundle(bundle) = &self.details { Some(bundle) } else { None }
+    }
+
+    /// Whether it is a fence device that has to admit a node before that may run resources.
+    pub fn provides_unfencing(&self) -> bool {
+        self.is_fence_device
+            && self.meta.get("provides").is_some_and(|text| text.eq_ignore_ascii_case("unfencing"))
     }
 
     pub fn requires_fencing(&self) -> bool {

@@ -1,4 +1,4 @@
-//! The specification's examples for the configuration.
+//! Tests of the effective configuration.
 
 use super::*;
 use crate::Role;
@@ -24,7 +24,6 @@ fn resource<'a>(config: &'a Configuration, id: &str) -> &'a Resource {
     &config.resources[config.resource_with_id(id).unwrap_or_else(|| panic!("there is no {id}"))]
 }
 
-/// V2.
 #[test]
 fn the_later_of_two_meta_attribute_sets_applies() {
     for (roles, limit) in [(["Stopped", "Started"], None), (["Started", "Stopped"], Some(Role::Stopped))] {
@@ -34,7 +33,6 @@ fn the_later_of_two_meta_attribute_sets_applies() {
     }
 }
 
-/// C5.1 and C5.3.
 #[test]
 fn a_clone_has_one_sticky_instance_per_node_by_default() {
     for (defaults, stickiness) in [(String::new(), 1), (meta("resource-stickiness", "0"), 0)] {
@@ -44,7 +42,6 @@ fn a_clone_has_one_sticky_instance_per_node_by_default() {
     }
 }
 
-/// C4.2.
 #[test]
 fn a_primitive_that_is_marked_unique_is_unique_in_every_instance_of_an_anonymous_clone() {
     let primitive = DUMMY.replace("/>", &format!(">{}</primitive>", meta("globally-unique", "true")));
@@ -52,7 +49,6 @@ fn a_primitive_that_is_marked_unique_is_unique_in_every_instance_of_an_anonymous
     assert_eq!(["c", "p:0", "p:1"].map(|id| resource(&config, id).is_unique), [false, true, true]);
 }
 
-/// C4.3.
 #[test]
 fn a_group_that_is_marked_unique_beside_a_systemd_member_stays_so_in_the_newest_instance() {
     let members =
@@ -61,7 +57,6 @@ fn a_group_that_is_marked_unique_beside_a_systemd_member_stays_so_in_the_newest_
     assert_eq!(["p:0", "p:1"].map(|id| resource(&config, id).is_unique), [false, true]);
 }
 
-/// C4.1 and C4.3.
 #[test]
 fn a_systemd_member_is_not_promotable_and_makes_its_clone_anonymous() {
     let sets = meta("promotable", "true") + &meta("globally-unique", "true");
@@ -71,7 +66,6 @@ fn a_systemd_member_is_not_promotable_and_makes_its_clone_anonymous() {
     assert!(!resource(&config, "c").is_unique);
 }
 
-/// C4.3.
 #[test]
 fn the_uniqueness_of_an_invalid_member_decides_whether_its_clone_becomes_anonymous() {
     for (of_clone, of_unit, expected) in
@@ -89,7 +83,6 @@ fn the_uniqueness_of_an_invalid_member_decides_whether_its_clone_becomes_anonymo
     }
 }
 
-/// C4.3.
 #[test]
 fn a_member_whose_template_is_marked_unique_stays_so_beside_a_systemd_member() {
     let (unique, node_max) = (meta("globally-unique", "true"), meta("clone-node-max", "2"));
@@ -102,7 +95,6 @@ fn a_member_whose_template_is_marked_unique_stays_so_beside_a_systemd_member() {
     assert_eq!(["c", "p:0", "p:1"].map(|id| resource(&config, id).is_unique), [false, true, true]);
 }
 
-/// E2.4 and E2.6.
 #[test]
 fn a_replica_has_a_container_an_address_a_connection_and_an_instance() {
     let settings = "<podman image='i' replicas='2'/><network ip-range-start='192.0.2.254'/>";

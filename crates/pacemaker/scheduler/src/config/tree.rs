@@ -1,84 +1,165 @@
 //! Builds the tree of resources, and links launchers, connections and nodes.
 
-use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base::Score;
 use cib_model::status::ResourceHistory;
+use cib_model::text::Str;
 use xml::{Document, Element};
 
 use super::definition::{Templates, is_connection_agent};
 use super::draft::{self, Draft};
 use super::resource::UniquenessSource;
 use super::{Configuration, Definition, NodeKind, Resource, bundle, nodes, section};
-use crate::{Level, ResourceIdx, Topic};
+use crate::ResourceIdx;
 
-/// Builds the resource tree from the `resources` section (C2.1).
-pub(super) fn read(config: &mut Configuration, cib: &Document) {
-    let Some(resources) = section(cib, "resources") else { return };
-    let mut templates = Templates::default();
-    for template in resources.children_named("template") {
-        templates.entry(template.attr("id").unwrap_or_default()).or_insert(template);
-    }
-    // The default of `clone-max` counts the nodes that later resources imply (C5.1).
-    let guest_connections = imply_nodes(config, resources);
-    for element in resources.children().filter(|element| element.name() != "template") {
-        if add_top_level(config, element, &templates).is_none() {
-            let (kind, id) = (element.name(), element.attr("id").unwrap_or_default());
-            config
-                .messages
-                .error(format!("Ignoring <{kind}> resource '{id}' because configuration is invalid"));
-        }
-    }
-    for definition in guest_connections {
-        let connection = Draft::primitive(config, definition, &[]);
-        insert(config, connection, None, None);
-    }
-    for resource in config.resources.indices() {
-        if config.resources[resource].parent.is_none() {
-            link_node(config, resource);
-        }
-        let launcher = config.resources[resource].meta.get("container");
-        match launcher.map(|id| (id, config.resource_with_id(id))) {
-            Some((_, Some(launcher))) => link_launcher(config, resource, launcher),
-            Some((id, None)) => {
-                config
-                    .messages
-                    .error(format!("Resource {}: Unknown container {id}", config.resources[resource].id));
+/// A top-level resource before it is expanded.
+enum Blueprint<'a> {
+    Written(Element<'a>),
+    GuestConnection(Box<Definition>),
+}
+
+impl Blueprint<'_> {
+    /// The node to which the resource connects.
+    fn node_name(&self) -> Option<&str> {
+        match self {
+            Blueprint::GuestConnection(definition) => Some(definition.id.as_str()),
+            Blueprint::Written(element) => {
+                let agent = ["class", "provider", "type"].map(|name| element.attr(name));
+                element.attr("id").filter(|_| is_connection_agent(agent))
             }
-            None => {}
         }
     }
-    config.top_level.sort_by_key(|resource| Reverse(config.resources[*resource].priority));
-    if config.options.fencing_enabled && !config.has_fence_device {
-        config.messages.push(Level::Error, Topic::NoFenceDevices, NO_FENCE_DEVICES);
+
+    fn expand(self, config: &mut Configuration, templates: &Templates<'_>) {
+        match self {
+            Blueprint::Written(element) => {
+                let kind = element.name();
+                if add_top_level(config, element, templates).is_none() {
+                    let id = element.attr("id").unwrap_or_default();
+                    config
+                        .messages
+                        .error(format!("Ignoring <{kind}> resource '{id}' because configuration is invalid"));
+                }
+            }
+            Blueprint::GuestConnection(definition) => {
+                let draft = Draft::primitive(config, *definition, &[]);
+                insert(config, draft, None, None);
+            }
+        }
     }
 }
 
-const NO_FENCE_DEVICES: &str = "Resource start-up disabled since no fencing resources have been defined. \
-    Create a fence device, or run 'relevo protect' to choose one. Set fencing-enabled=false only if a resource can safely \
-    run on two nodes at once.";
+/// What the `resources` section asks for, explicitly or not.
+pub(super) struct Inventory<'a> {
+    templates: Templates<'a>,
+    blueprints: Vec<Blueprint<'a>>,
+}
 
-/// Adds the remote and guest nodes (N1.2), and returns the connections of the guest nodes (E1).
-fn imply_nodes(config: &mut Configuration, resources: Element<'_>) -> Vec<Definition> {
-    let mut connections = Vec::new();
-    for element in resources.children() {
-        let first_new = connections.len();
-        match (element.name(), element.attr("id")) {
-            ("primitive", Some(id))
-                if is_connection_agent(["class", "provider", "type"].map(|name| element.attr(name))) =>
-            {
-                nodes::imply(config, id);
-            }
-            ("primitive", _) => connections.extend(Definition::guest_connection(element)),
-            ("group", _) => connections
-                .extend(element.children_named("primitive").filter_map(Definition::guest_connection)),
-            _ => {}
-        }
-        for connection in &connections[first_new..] {
-            nodes::imply(config, &connection.id);
+impl<'a> Inventory<'a> {
+    pub fn of(config: &mut Configuration, cib: &'a Document) -> Inventory<'a> {
+        let (templates, written): (Vec<_>, Vec<_>) = section(cib, "resources")
+            .into_iter()
+            .flat_map(Element::children)
+            .partition(|element| element.name() == "template");
+        let guests = guest_connections(config, written.iter().copied())
+            .into_iter()
+            .map(Box::new)
+            .map(Blueprint::GuestConnection);
+        Inventory {
+            templates: templates
+                .into_iter()
+                .filter_map(|template| Some((template.attr("id")?, template)))
+                .collect(),
+            blueprints: written.into_iter().map(Blueprint::Written).chain(guests).collect(),
         }
     }
-    connections
+
+    pub fn node_names(&self) -> impl Iterator<Item = &str> {
+        self.blueprints.iter().filter_map(Blueprint::node_name)
+    }
+
+    /// Adds the resources. The default of `clone-max` is the number of nodes, so those must exist already.
+    pub fn expand(self, config: &mut Configuration) {
+        for blueprint in self.blueprints {
+            blueprint.expand(config, &self.templates);
+        }
+        for link in Link::all(config) {
+            link.establish(config);
+        }
+    }
+}
+
+/// A reference by name, whose target may be defined later. Nodes come first, because a launcher turns one into a guest.
+enum Link {
+    Node { connection: ResourceIdx },
+    Launcher { name: Str, launched: Vec<ResourceIdx> },
+}
+
+impl Link {
+    fn all(config: &Configuration) -> Vec<Link> {
+        let mut by_launcher: BTreeMap<Str, Vec<ResourceIdx>> = BTreeMap::new();
+        for (index, resource) in config.resources.enumerate() {
+            if let Some(name) = resource.meta.get_str("container") {
+                by_launcher.entry(name).or_default().push(index);
+            }
+        }
+
+        let connections = config.resources.indices().filter(|index| config.resources[*index].is_connection);
+        let launchers = by_launcher.into_iter().map(|(name, launched)| Link::Launcher { name, launched });
+        connections.map(|connection| Link::Node { connection }).chain(launchers).collect()
+    }
+
+    fn establish(self, config: &mut Configuration) {
+        match self {
+            Link::Node { connection } => link_node(config, connection),
+            Link::Launcher { name, launched } if let Some(launcher) = config.resource_with_id(&name) => {
+                for resource in launched {
+                    link_launcher(config, resource, launcher);
+                }
+            }
+            Link::Launcher { name, launched } => {
+                let ids: Vec<_> =
+                    launched.iter().map(|resource| config.resources[*resource].id.as_str()).collect();
+                config
+                    .messages
+                    .error(format!("Ignoring the unknown container '{name}' of resource {}", ids.join(", ")));
+            }
+        }
+    }
+}
+
+/// The connections that `remote-node` implies. A cloned primitive implies none, because its instances would share one node name.
+fn guest_connections<'a>(
+    config: &mut Configuration,
+    top_level: impl Iterator<Item = Element<'a>> + Clone,
+) -> Vec<Definition> {
+    let members = |top: Element<'a>| top.children().filter(move |_| top.name() == "group");
+    let uncloned = top_level.clone().flat_map(|top| std::iter::once(top).chain(members(top)));
+    let mut guests: Vec<_> = uncloned
+        .filter(|element| element.name() == "primitive")
+        .filter_map(Definition::guest_connection)
+        .collect();
+    if guests.is_empty() {
+        return guests;
+    }
+
+    let mut taken: BTreeSet<Str> = top_level
+        .flat_map(|top| std::iter::once(top).chain(top.children()))
+        .filter_map(|element| element.attr("id"))
+        .map(Str::from)
+        .collect();
+    guests.retain(|guest| {
+        let is_free = taken.insert(guest.id.clone());
+        if !is_free {
+            config.messages.situation(format!(
+                "Adding no connection for guest node {} because a resource has that name",
+                guest.id
+            ));
+        }
+        is_free
+    });
+    guests
 }
 
 fn add_top_level(
@@ -98,7 +179,7 @@ fn add_top_level(
     Some(insert(config, draft, None, None))
 }
 
-/// Adds a resource with its members or instances (C5.4).
+/// Adds a resource with its members or instances.
 pub(super) fn insert(
     config: &mut Configuration,
     draft: Draft,
@@ -116,7 +197,7 @@ pub(super) fn insert(
     config.has_fence_device |= resource.is_fence_device;
     let id = resource.id.clone();
     let index = config.resources.push(resource);
-    // C7.1: a clone precedes all top-level orphans, even with an instance that is added later.
+    // A clone precedes all top-level orphans, even with an instance that is added later.
     if config.resource_with_id(&id).is_none_or(|other| config.top(index) < config.top(other)) {
         config.resource_ids.insert(id, index);
     }
@@ -146,7 +227,7 @@ pub(super) fn insert(
     index
 }
 
-/// Decides which parts stay unique when a clone that had to become anonymous gets another instance (C4.3).
+/// Decides which parts stay unique when a clone that had to become anonymous gets another instance.
 fn limit_uniqueness(config: &mut Configuration, parent: ResourceIdx) {
     let parent = &config.resources[parent];
     let overruled = parent.as_clone().and_then(|clone| clone.overruled_uniqueness);
@@ -172,7 +253,7 @@ pub(super) fn link_node(config: &mut Configuration, resource: ResourceIdx) {
     }
 }
 
-/// Gives a primitive its launcher (C3.3). The node of a connection thereby becomes a guest node.
+/// Gives a primitive its launcher. The node of a connection thereby becomes a guest node.
 pub(crate) fn link_launcher(config: &mut Configuration, resource: ResourceIdx, launcher: ResourceIdx) {
     if resource == launcher || !config.resources[resource].is_primitive() {
         return;
@@ -186,7 +267,7 @@ pub(crate) fn link_launcher(config: &mut Configuration, resource: ResourceIdx, l
     }
 }
 
-/// Adds a top-level orphan, and its node if it is a connection (H2.4).
+/// Adds a top-level orphan, and its node if it is a connection.
 pub(crate) fn add_orphan(config: &mut Configuration, history: ResourceHistory<'_>) -> ResourceIdx {
     let mut draft =
         Draft::primitive(config, Definition::with_attributes(history.element().attrs().collect()), &[]);
@@ -200,7 +281,7 @@ pub(crate) fn add_orphan(config: &mut Configuration, history: ResourceHistory<'_
     orphan
 }
 
-/// Adds an instance beyond `clone-max` (H2.2).
+/// Adds an instance beyond `clone-max`.
 pub(crate) fn add_orphan_instance(config: &mut Configuration, clone: ResourceIdx) -> ResourceIdx {
     let instances = &config.resources[clone].children;
     let (mut draft, number) = (unlinked_copy(config, instances[instances.len() - 1]), instances.len() as u32);

@@ -1,12 +1,14 @@
-//! Colocation constraints (L1.1 to L1.5).
+//! Colocation constraints.
 
-use base::Score;
-use cib_model::rules::bool_attr;
+use std::ops::Range;
+
+use base::{Score, parse_bool};
 use cib_model::text::Str;
 use xml::Element;
 
 use super::references::{References, ResourceSet};
 use super::{Constraints, Defect, required};
+use crate::config::Configuration;
 use crate::ids::index_type;
 use crate::{ResourceIdx, Role};
 
@@ -27,8 +29,6 @@ pub enum ColocationOrigin {
     ReplicaAddress,
     /// A resource follows its launcher.
     Launcher,
-    /// A replica's connection follows the connection of the node on which its container runs (I6.2).
-    HostConnection,
 }
 
 #[derive(Debug, Clone)]
@@ -63,6 +63,22 @@ impl Colocation {
         matches!(self.origin, ColocationOrigin::Constraint(_))
     }
 
+    /// Whether it compares the nodes themselves, and not one of their attributes.
+    pub fn is_by_node(&self) -> bool {
+        self.node_attribute == NODE_NAME
+    }
+
+    /// Whether both resources can have the roles that it names. Otherwise it has no effect.
+    pub(crate) fn has_possible_roles(&self, config: &Configuration) -> bool {
+        let is_possible = |resource, role: Option<Role>| {
+            role.is_none_or(|role| {
+                role >= Role::Unpromoted && config.can_be_promoted(config.service(resource))
+            })
+        };
+        is_possible(self.dependent, self.dependent_role)
+            && (is_possible(self.primary, self.primary_role) || !config.instances(self.primary).is_empty())
+    }
+
     pub fn is_mandatory(&self) -> bool {
         self.score == Score::INFINITY || self.score == Score::MINUS_INFINITY
     }
@@ -75,13 +91,12 @@ struct Side<'a> {
     role: Option<&'a str>,
 }
 
-/// Creates the colocations of one constraint.
-struct Reader<'a, 'b> {
-    references: &'b References<'a>,
-    constraint: Element<'a>,
-    score: Score,
-    influence: Option<bool>,
-    out: &'b mut Constraints,
+/// Each of some resources is colocated with each of some others. Every form of the constraint is a list of these.
+struct Pairing<'a> {
+    dependents: Side<'a>,
+    primaries: Side<'a>,
+    score: &'a str,
+    node_attribute: Option<&'a str>,
 }
 
 pub(super) fn read<'a>(
@@ -89,128 +104,132 @@ pub(super) fn read<'a>(
     constraint: Element<'a>,
     out: &mut Constraints,
 ) -> Result<(), Defect> {
-    let score = super::score(references.state, constraint.attr("score").unwrap_or("0"))?;
-    let influence = bool_attr(constraint.document(), constraint.id(), "influence");
-    if let (None, Some(text)) = (influence, constraint.attr("influence")) {
+    if let Some(text) = constraint.attr("influence").filter(|text| parse_bool(text).is_none()) {
         let id = required(constraint, "id")?;
         out.messages.error(format!(
             "Constraint '{id}' has invalid value for influence ('{text}'), so the default applies"
         ));
     }
-    let mut reader = Reader { references, constraint, score, influence, out };
-    let mut sets = references.sets(constraint).ok_or(Defect::BrokenReference)?;
-    if sets.is_empty() {
-        return reader.without_sets();
-    }
-    sets.retain(|set| set.element.attr("id").is_some());
-    // A defect in one set leaves the others in force.
-    let (mut result, mut previous) = (Ok(()), None);
-    for set in &sets {
-        result = result.and(reader.within(set));
-        let (count, role) = (set.members.len(), set.element.attr("role"));
-        let linked = if is_sequential(set) { count.min(1) } else { count };
-        if let Some(dependents) = previous.replace(Side { names: &set.members[..linked], role }) {
-            result = result.and(reader.between(
-                dependents,
-                Side { names: &set.members[count - linked..], role },
-                NODE_NAME,
-            ));
+
+    // A defect in one pairing leaves the others in force.
+    let operands = Operands::of(references, constraint)?;
+    let pairings = operands.pairings(constraint);
+    let results = pairings.iter().map(|pairing| pairing.add(references, constraint, out));
+    results.reduce(Result::and).unwrap_or(Ok(()))
+}
+
+/// The resources that a constraint names.
+enum Operands<'a> {
+    Two { dependents: Vec<&'a str>, primaries: Vec<&'a str>, has_tag: bool },
+    Sets(Vec<ResourceSet<'a>>),
+}
+
+impl<'a> Operands<'a> {
+    fn of(references: &References<'a>, constraint: Element<'a>) -> Result<Operands<'a>, Defect> {
+        if constraint.child("resource_set").is_some() {
+            return references.sets(constraint).map(Operands::Sets).ok_or(Defect::BrokenReference);
+        }
+        let names = [required(constraint, "rsc")?, required(constraint, "with-rsc")?];
+        match names.iter().filter(|name| references.is_list(name)).count() {
+            2 => Err(Defect::TwoTags),
+            tags => Ok(Operands::Two {
+                dependents: references.expand(names[0])?,
+                primaries: references.expand(names[1])?,
+                has_tag: tags > 0,
+            }),
         }
     }
-    result
+
+    fn pairings(&self, constraint: Element<'a>) -> Vec<Pairing<'_>> {
+        let score = constraint.attr("score").unwrap_or("0");
+        match self {
+            Operands::Two { dependents, primaries, has_tag } => vec![Pairing {
+                dependents: Side { names: dependents, role: constraint.attr("rsc-role") },
+                primaries: Side { names: primaries, role: constraint.attr("with-rsc-role") },
+                score,
+                node_attribute: constraint.attr("node-attribute").filter(|_| !has_tag),
+            }],
+            Operands::Sets(sets) => {
+                let across = sets.windows(2).map(|pair| Pairing::across(&pair[0], &pair[1], score));
+                let inside = sets.iter().filter(|set| is_sequential(set)).flat_map(|set| {
+                    (1..set.members.len()).map(move |position| Pairing::at(set, position, score))
+                });
+                across.chain(inside).collect()
+            }
+        }
+    }
 }
 
 fn is_sequential(set: &ResourceSet<'_>) -> bool {
-    bool_attr(set.element.document(), set.element.id(), "sequential") != Some(false)
+    set.element.attr("sequential").and_then(parse_bool) != Some(false)
 }
 
-impl Reader<'_, '_> {
-    /// Reads a colocation of two named resources (L1.2).
-    fn without_sets(&mut self) -> Result<(), Defect> {
-        let (constraint, references) = (self.constraint, self.references);
-        let (dependent, primary) = (required(constraint, "rsc")?, required(constraint, "with-rsc")?);
-        let are_lists = [dependent, primary].map(|name| references.is_list(name));
-        let attribute = match are_lists {
-            [true, true] => return Err(Defect::TwoTags),
-            [false, false] => constraint.attr("node-attribute").map_or(NODE_NAME, Str::from),
-            _ => NODE_NAME,
+impl<'a> Side<'a> {
+    fn of(set: &'a ResourceSet<'_>, positions: Range<usize>) -> Side<'a> {
+        Side { names: &set.members[positions], role: set.element.attr("role") }
+    }
+}
+
+impl<'a> Pairing<'a> {
+    /// Ties a set to the next. The end of a sequential set stands for all its members.
+    fn across(set: &'a ResourceSet<'_>, next: &'a ResourceSet<'_>, score: &'a str) -> Pairing<'a> {
+        let width = |set: &ResourceSet<'_>| {
+            if is_sequential(set) { set.members.len().min(1) } else { set.members.len() }
         };
-        let dependents = Side { names: &references.expand(dependent)?, role: constraint.attr("rsc-role") };
-        let primaries = Side { names: &references.expand(primary)?, role: constraint.attr("with-rsc-role") };
-        if are_lists.contains(&true) && self.score < Score::ZERO {
-            // The other side is read as a set of one, to which the quirk of L1.3 applies.
-            let (name, side) = if are_lists[0] { (primary, primaries) } else { (dependent, dependents) };
-            if references.state.resource(references.known_resource(name)?).id.as_str() != name {
-                self.between(side, side, NODE_NAME)?;
-            }
+        let end = next.members.len();
+        Pairing {
+            dependents: Side::of(set, 0..width(set)),
+            primaries: Side::of(next, end - width(next)..end),
+            score,
+            node_attribute: None,
         }
-        self.between(dependents, primaries, attribute)
     }
 
-    /// Colocates the members of one set with each other (L1.3).
-    fn within(&mut self, set: &ResourceSet<'_>) -> Result<(), Defect> {
-        let state = self.references.state;
-        let score = set.element.attr("score").map_or(Ok(self.score), |text| super::score(state, text))?;
-        if score == Score::ZERO || !is_sequential(set) {
-            return Ok(());
+    /// Ties a member of a set to those before it. Being together is transitive, so it needs only the neighbour. Being apart is not.
+    fn at(set: &'a ResourceSet<'_>, position: usize, default_score: &'a str) -> Pairing<'a> {
+        let score = set.element.attr("score").unwrap_or(default_score);
+        let is_apart = score.parse::<Score>().is_ok_and(|score| score < Score::ZERO);
+        let mut sides = [position..position + 1, if is_apart { 0..position } else { position - 1..position }];
+        if !is_apart && set.element.attr("ordering").is_some_and(|text| !text.eq_ignore_ascii_case("group")) {
+            sides.reverse();
         }
-        let role = super::role(set.element.attr("role"))?;
-        let is_reversed =
-            set.element.attr("ordering").is_some_and(|text| !text.eq_ignore_ascii_case("group"));
-        let (origin, mut previous) = (ColocationOrigin::Constraint(self.constraint.id()), None);
-        for name in &set.members {
-            let member = self.references.known_resource(name)?;
-            let influence = self.influence.unwrap_or(state.resource(member).critical);
-            let mut add = |dependent, primary| {
-                let plain = Colocation::new(origin, dependent, primary);
-                self.out.colocations.push(Colocation {
-                    score,
-                    dependent_role: role,
-                    primary_role: role,
-                    influence,
-                    ..plain
-                });
-            };
-            if score < Score::ZERO {
-                for other in
-                    set.members.iter().take_while(|other| **other != state.resource(member).id.as_str())
-                {
-                    if let Some(other) = self.references.resource(other) {
-                        add(member, other);
-                    }
-                }
-            } else if let Some(previous) = previous.replace(member) {
-                if is_reversed { add(previous, member) } else { add(member, previous) }
-            }
-        }
-        Ok(())
+        let [dependents, primaries] = sides.map(|positions| Side::of(set, positions));
+        Pairing { dependents, primaries, score, node_attribute: None }
     }
 
-    /// Colocates each dependent with each primary, skipping unknown names (L1.4).
-    fn between(&mut self, dependents: Side<'_>, primaries: Side<'_>, attribute: Str) -> Result<(), Defect> {
-        if self.score == Score::ZERO {
+    /// Adds the colocations between the known resources, and then reports any unknown name.
+    fn add(
+        &self,
+        references: &References<'_>,
+        constraint: Element<'_>,
+        out: &mut Constraints,
+    ) -> Result<(), Defect> {
+        let score = super::score(references.state, self.score)?;
+        if score == Score::ZERO {
             return Ok(());
         }
-        let (dependent_role, primary_role) = (super::role(dependents.role)?, super::role(primaries.role)?);
-        let references = self.references;
-        for dependent in dependents.names.iter().filter_map(|name| references.resource(name)) {
-            for primary in primaries.names.iter().filter_map(|name| references.resource(name)) {
-                self.out.colocations.push(Colocation {
-                    origin: ColocationOrigin::Constraint(self.constraint.id()),
+        let dependent_role = super::role(self.dependents.role)?;
+        let primary_role = super::role(self.primaries.role)?;
+        let influence = constraint.attr("influence").and_then(parse_bool);
+
+        for dependent in self.dependents.names.iter().filter_map(|name| references.resource(name)) {
+            for primary in self.primaries.names.iter().filter_map(|name| references.resource(name)) {
+                out.colocations.push(Colocation {
+                    origin: ColocationOrigin::Constraint(constraint.id()),
                     dependent,
                     primary,
-                    score: self.score,
+                    score,
                     dependent_role,
                     primary_role,
-                    node_attribute: attribute.clone(),
-                    influence: self.influence.unwrap_or(references.state.resource(dependent).critical),
+                    node_attribute: self.node_attribute.map_or(NODE_NAME, Str::from),
+                    influence: influence.unwrap_or(references.state.resource(dependent).critical),
                 });
             }
         }
-        dependents
+        self.dependents
             .names
             .iter()
-            .chain(primaries.names)
+            .chain(self.primaries.names)
             .try_for_each(|name| references.known_resource(name).map(drop))
     }
 }

@@ -1,11 +1,12 @@
-//! Location constraints (S3.1 to S3.4).
+//! Location constraints.
 
+use base::Score;
 use cib_model::rules::{self, RuleInput, Verdict};
 use cib_model::text::Str;
 use regex_lite::Regex;
 use xml::Element;
 
-use super::references::References;
+use super::references::{References, dereference};
 use super::{Constraints, Defect, invalid, required};
 use crate::config::keyword;
 use crate::ids::index_type;
@@ -17,7 +18,7 @@ index_type! {
     LocationIdx
 }
 
-/// Whether a resource is probed on a node, in the order of S8.1.
+/// Whether a resource is probed on a node. Of several modes, the later variant applies.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Discovery {
     #[default]
@@ -34,7 +35,7 @@ pub struct Location {
     pub constraint: xml::NodeId,
     pub rule: Option<xml::NodeId>,
     pub resource: ResourceIdx,
-    /// `Stopped` or `Promoted`; other roles count as none (S3.6).
+    /// `Stopped` or `Promoted`; other roles count as none.
     pub role: Option<Role>,
     pub discovery: Discovery,
     pub scores: Scores,
@@ -71,9 +72,8 @@ pub(super) fn read<'a>(
         ));
     }
     for target in targets {
-        match location(state, constraint, &target, &mut out.recheck) {
-            Ok(Some(location)) => _ = out.locations.push(location),
-            Ok(None) => {}
+        match Preference::of(state, constraint, target.set) {
+            Ok(preference) => preference.add(state, constraint, &target, out),
             Err(defect) => result = Err(defect),
         }
     }
@@ -102,71 +102,134 @@ fn matching(state: &ClusterState, pattern: &str) -> Result<Vec<Target<'static>>,
     Ok(targets)
 }
 
-/// `None` if the constraint names an unknown node. That is not an error, because the node may join later.
-fn location(
-    state: &ClusterState,
-    constraint: Element<'_>,
-    target: &Target<'_>,
-    recheck: &mut Recheck,
-) -> Result<Option<Location>, Defect> {
-    let setting = |name| target.set.and_then(|set| set.attr(name)).or(constraint.attr(name));
-    let (rule, role, scores) = if let (Some(node), Some(score)) = (constraint.attr("node"), setting("score"))
-    {
-        let Some(node) = state.config.node_named(node) else { return Ok(None) };
-        (None, super::role(setting("role"))?, Scores::single(node, Some(super::score(state, score)?)))
-    } else {
-        let missing =
-            || Defect::Missing { element: constraint.name().into(), attribute: "rule, or node and score" };
-        let (cib, written) = (constraint.document(), constraint.child("rule").ok_or_else(missing)?);
-        let rule = cib.element(rules::resolve(cib, written.id()).ok_or(Defect::BrokenReference)?);
-        (Some(rule), super::role(rule.attr("role"))?, rule_scores(state, rule, target, recheck)?)
-    };
-    Ok(Some(Location {
-        id: required(rule.unwrap_or(constraint), "id")?.into(),
-        constraint: constraint.id(),
-        rule: rule.map(Element::id),
-        resource: target.resource,
-        role: role.filter(|role| *role != Role::Unpromoted),
-        discovery: discovery(constraint).unwrap_or_default(),
-        scores,
-    }))
+/// What a constraint says, whichever resource it is applied to.
+struct Preference<'a> {
+    id: &'a str,
+    role: Option<Role>,
+    selector: Selector<'a>,
+    amount: Amount<'a>,
 }
 
-/// The scores that a location rule gives to the nodes (S3.3).
-fn rule_scores(
-    state: &ClusterState,
-    rule: Element<'_>,
-    target: &Target<'_>,
-    recheck: &mut Recheck,
-) -> Result<Scores, Defect> {
-    if let Some(operator) = rule.attr("boolean-op") {
-        rules::parse_combine(Some(operator)).ok_or_else(|| invalid("boolean-op", operator))?;
-    }
-    let resource = state.resource(target.resource);
-    let input = RuleInput {
-        rsc_meta: Some(&resource.meta),
-        rsc_id: (!target.submatches.is_empty()).then_some(resource.id.as_str()),
-        submatches: &target.submatches,
-        ..state.config.rule_input()
-    };
-    let attribute = rule.attr("score-attribute").map(|name| rules::expand_submatches(name, &input));
-    let fixed = if attribute.is_some() { None } else { Some(super::score(state, required(rule, "score")?)?) };
-    let from_attribute = |node: NodeIdx| {
-        let source = match state.config.node_launcher(node).filter(|_| resource.uses_host_attributes) {
-            Some(launcher) => *state.resource_state(launcher).active_on.first()?,
-            None => node,
+/// The nodes that get a score.
+#[derive(Clone, Copy)]
+enum Selector<'a> {
+    /// An unknown name is not an error, because the node may join later.
+    Name(Option<NodeIdx>),
+    Rule(Element<'a>),
+}
+
+#[derive(Clone, Copy)]
+enum Amount<'a> {
+    Fixed(Score),
+    NodeAttribute(&'a str),
+}
+
+impl<'a> Preference<'a> {
+    fn of(
+        state: &ClusterState,
+        constraint: Element<'a>,
+        set: Option<Element<'a>>,
+    ) -> Result<Preference<'a>, Defect> {
+        let selector = Selector::of(state, constraint)?;
+        // A rule has all settings itself. Otherwise those of a set override the constraint's.
+        let owner = selector.rule().unwrap_or(constraint);
+        let setting = |name| selector.rule().or(set).and_then(|inner| inner.attr(name)).or(owner.attr(name));
+        let amount = match (setting("score-attribute"), setting("score")) {
+            (Some(name), _) => Amount::NodeAttribute(name),
+            (None, Some(text)) => Amount::Fixed(super::score(state, text)?),
+            (None, None) => return Err(Defect::Missing { element: owner.name().into(), attribute: "score" }),
         };
-        state.config.options.score(state.node_state(source).attribute(attribute.as_deref()?)?)
-    };
-    let score_on = |node: NodeIdx| {
-        let parameters = state.parameters(target.resource, Some(node), recheck);
+        let role = super::role(setting("role"))?.filter(|role| *role != Role::Unpromoted);
+        Ok(Preference { id: required(owner, "id")?, role, selector, amount })
+    }
+
+    fn add(&self, state: &ClusterState, constraint: Element<'_>, target: &Target<'_>, out: &mut Constraints) {
+        let nodes = match self.selector {
+            Selector::Name(None) => return,
+            Selector::Name(Some(node)) => vec![node],
+            Selector::Rule(rule) => state
+                .config
+                .nodes
+                .indices()
+                .filter(|node| target.satisfies(state, rule, *node, &mut out.recheck))
+                .collect(),
+        };
+        out.locations.push(Location {
+            id: self.id.into(),
+            constraint: constraint.id(),
+            rule: self.selector.rule().map(Element::id),
+            resource: target.resource,
+            role: self.role,
+            discovery: discovery(constraint).unwrap_or_default(),
+            scores: Scores::from_pairs(
+                nodes.into_iter().map(|node| (node, self.amount.on(state, target, node))),
+            ),
+        });
+    }
+}
+
+impl<'a> Selector<'a> {
+    fn of(state: &ClusterState, constraint: Element<'a>) -> Result<Selector<'a>, Defect> {
+        if let Some(name) = constraint.attr("node") {
+            return Ok(Selector::Name(state.config.node_named(name)));
+        }
+        let missing =
+            || Defect::Missing { element: constraint.name().into(), attribute: "rule, or node and score" };
+        let rule =
+            dereference(constraint.child("rule").ok_or_else(missing)?).ok_or(Defect::BrokenReference)?;
+        match rule.attr("boolean-op") {
+            Some(text) if rules::parse_combine(Some(text)).is_none() => Err(invalid("boolean-op", text)),
+            _ => Ok(Selector::Rule(rule)),
+        }
+    }
+
+    fn rule(self) -> Option<Element<'a>> {
+        if let Selector::Rule(rule) = self { Some(rule) } else { None }
+    }
+}
+
+impl Amount<'_> {
+    fn on(self, state: &ClusterState, target: &Target<'_>, node: NodeIdx) -> Option<Score> {
+        match self {
+            Amount::Fixed(score) => Some(score),
+            Amount::NodeAttribute(pattern) => {
+                let launcher = state
+                    .config
+                    .node_launcher(node)
+                    .filter(|_| state.resource(target.resource).uses_host_attributes);
+                let owner = launcher.map_or(Some(node), |launcher| state.current_node(launcher))?;
+                let name = rules::expand_submatches(pattern, &target.rule_input(state));
+                state.config.options.score(state.node_state(owner).attribute(&name)?)
+            }
+        }
+    }
+}
+
+impl Target<'_> {
+    fn rule_input<'a>(&'a self, state: &'a ClusterState) -> RuleInput<'a> {
+        let resource = state.resource(self.resource);
+        RuleInput {
+            rsc_meta: Some(&resource.meta),
+            rsc_id: (!self.submatches.is_empty()).then_some(resource.id.as_str()),
+            submatches: &self.submatches,
+            ..state.config.rule_input()
+        }
+    }
+
+    fn satisfies(
+        &self,
+        state: &ClusterState,
+        rule: Element<'_>,
+        node: NodeIdx,
+        recheck: &mut Recheck,
+    ) -> bool {
+        let parameters = state.parameters(self.resource, Some(node), recheck);
         let input = RuleInput {
             node_attrs: Some(&state.node_state(node).attributes),
             rsc_params: Some(&parameters),
-            ..input
+            ..self.rule_input(state)
         };
-        let verdict = recheck.with_rules(|next| rules::evaluate(rule.document(), rule.id(), &input, next));
-        if verdict == Verdict::Satisfied { fixed.or_else(|| from_attribute(node)) } else { None }
-    };
-    Ok(state.config.nodes.indices().map(score_on).collect())
+        recheck.with_rules(|next| rules::evaluate(rule.document(), rule.id(), &input, next))
+            == Verdict::Satisfied
+    }
 }

@@ -1,20 +1,25 @@
 //! Reads the constraints, with their sets, tags, patterns and rules resolved to resources and nodes.
 
 mod colocation;
+mod discovery;
 mod location;
-pub(crate) mod ordering;
+mod ordering;
 pub(crate) mod references;
 mod ticket;
 
+use base::Task;
 use xml::Element;
 
 pub use colocation::{Colocation, ColocationIdx, ColocationOrigin};
+pub(crate) use discovery::Discoveries;
 pub use location::{Discovery, Location, LocationIdx};
+pub use ordering::Phase;
+pub(crate) use ordering::{Ordering, OrderingKind};
 use references::References;
 pub use ticket::{LossPolicy, TicketConstraint, TicketConstraintIdx};
 
 use crate::ids::IndexVec;
-use crate::{ClusterState, Messages, Recheck, Role};
+use crate::{ClusterState, Messages, Recheck, ResourceIdx, Role};
 
 /// The valid constraints in document order. One element can give several.
 #[derive(Debug, Clone)]
@@ -22,10 +27,25 @@ pub struct Constraints {
     pub locations: IndexVec<LocationIdx, Location>,
     pub colocations: IndexVec<ColocationIdx, Colocation>,
     pub tickets: IndexVec<TicketConstraintIdx, TicketConstraint>,
-    pub(crate) orderings: ordering::Orderings,
+    pub(crate) orderings: Vec<Ordering>,
     pub messages: Messages,
     /// Includes the times that the earlier stages propose.
     pub recheck: Recheck,
+}
+
+impl Constraints {
+    /// The first and the later operation of each mandatory ordering that has no alternatives.
+    pub fn prerequisites(&self) -> impl Iterator<Item = [(ResourceIdx, Task); 2]> {
+        let strict = self
+            .orderings
+            .iter()
+            .filter(|ordering| ordering.kind == OrderingKind::Mandatory && ordering.at_least.is_none());
+        strict.flat_map(|ordering| {
+            ordering.first.iter().map(|first| {
+                [(*first, ordering.first_phase.task()), (ordering.then, ordering.then_phase.task())]
+            })
+        })
+    }
 }
 
 /// Why a constraint, or the rest of it, is ignored.
@@ -48,7 +68,7 @@ pub fn read(state: &ClusterState) -> Constraints {
         locations: IndexVec::default(),
         colocations: IndexVec::default(),
         tickets: IndexVec::default(),
-        orderings: ordering::Orderings::default(),
+        orderings: Vec::new(),
         messages: Messages::default(),
         recheck: state.observed.recheck,
     };
@@ -58,7 +78,7 @@ pub fn read(state: &ClusterState) -> Constraints {
             constraints.messages.error(format!("Ignoring <{}> constraint without id", element.name()));
             continue;
         };
-        let earlier_colocations = constraints.colocations.len();
+
         let result = match element.name() {
             "rsc_location" => location::read(&references, element, &mut constraints),
             "rsc_colocation" => colocation::read(&references, element, &mut constraints),
@@ -66,9 +86,6 @@ pub fn read(state: &ClusterState) -> Constraints {
             "rsc_ticket" => ticket::read(&references, element, &mut constraints),
             other => Err(invalid("constraint type", other)),
         };
-        for colocation in constraints.colocations.iter().skip(earlier_colocations) {
-            constraints.orderings.add_implied_by(colocation);
-        }
         if let Err(defect) = result {
             constraints.messages.error(format!("Ignoring constraint '{id}' because {defect}"));
         }
@@ -88,7 +105,7 @@ fn score(state: &ClusterState, text: &str) -> Result<base::Score, Defect> {
     state.config.options.score(text).ok_or_else(|| invalid("score", text))
 }
 
-/// The role to which a constraint is limited (C7.7).
+/// The role to which a constraint is limited.
 fn role(text: Option<&str>) -> Result<Option<Role>, Defect> {
     let role = text.map(|text| Role::parse(text).ok_or_else(|| invalid("role", text))).transpose()?;
     Ok(role.filter(|role| *role != Role::Started))

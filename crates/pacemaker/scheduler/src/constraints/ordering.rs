@@ -1,184 +1,155 @@
-//! Ordering constraints, and the orderings that anti-colocation implies (OR3, OR4, OR7).
+//! Ordering constraints.
 
-use base::{Score, Task};
-use cib_model::text::{Str, is_true, min_int};
+use base::{Score, Task, parse_bool};
+use cib_model::text::parse_uint;
 use xml::Element;
 
-use super::references::References;
-use super::{Colocation, Constraints, Defect, required};
-use crate::actions::Marks;
+use super::references::{References, ResourceSet};
+use super::{Constraints, Defect, invalid, required};
+use crate::ResourceIdx;
 use crate::config::keyword;
-use crate::{Messages, ResourceIdx, Role};
 
-/// One end of an ordering.
-#[derive(Debug, Clone)]
-pub(crate) enum Side {
-    Resource(ResourceIdx, Task),
-    /// A position in [`Orderings::thresholds`].
-    Threshold(usize),
+/// A change of role. A resource that goes through all of them does so in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Phase {
+    Demote,
+    Stop,
+    Start,
+    Promote,
 }
 
-#[derive(Debug, Clone)]
-pub(crate) struct Ordering {
-    pub first: Side,
-    pub then: Side,
-    pub marks: Marks,
-}
+impl Phase {
+    pub const ALL: [Phase; 4] = [Phase::Demote, Phase::Stop, Phase::Start, Phase::Promote];
 
-/// A condition that is met if enough actions can run (OR3.5).
-#[derive(Debug, Clone)]
-pub(crate) struct Threshold {
-    pub name: Str,
-    pub votes: usize,
-}
-
-/// The orderings that the constraints declare, in the order of declaration.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Orderings {
-    pub list: Vec<Ordering>,
-    pub thresholds: Vec<Threshold>,
-}
-
-impl Constraints {
-    /// The pairs of actions of which the second cannot run without the first.
-    pub fn prerequisites(&self) -> impl Iterator<Item = [(ResourceIdx, &Task); 2]> {
-        let mandatory =
-            self.orderings.list.iter().filter(|it| it.marks.intersects(Marks::GATE | Marks::ONE_WAY));
-        mandatory.filter_map(|ordering| match (&ordering.first, &ordering.then) {
-            (Side::Resource(first, before), Side::Resource(then, after)) => {
-                Some([(*first, before), (*then, after)])
-            }
-            _ => None,
-        })
-    }
-}
-
-impl Orderings {
-    fn add(&mut self, first: (ResourceIdx, &Task), then: (ResourceIdx, &Task), marks: Marks) {
-        let [first, then] = [first, then].map(|(resource, task)| Side::Resource(resource, task.clone()));
-        self.list.push(Ordering { first, then, marks });
+    pub fn raises_role(self) -> bool {
+        matches!(self, Phase::Start | Phase::Promote)
     }
 
-    fn add_threshold(&mut self, name: String, votes: usize) -> Side {
-        self.thresholds.push(Threshold { name: name.into(), votes });
-        Side::Threshold(self.thresholds.len() - 1)
-    }
-
-    fn add_vote(&mut self, resource: ResourceIdx, task: &Task, threshold: &Side) {
-        let first = Side::Resource(resource, task.clone());
-        self.list.push(Ordering { first, then: threshold.clone(), marks: Marks::VOTE | Marks::CLOSES });
-    }
-
-    fn add_after(&mut self, threshold: &Side, resource: ResourceIdx, task: &Task, marks: Marks) {
-        let then = Side::Resource(resource, task.clone());
-        self.list.push(Ordering { first: threshold.clone(), then, marks: marks | Marks::GATE });
-    }
-
-    /// Resources that must be apart may not overlap even briefly, so one leaves a node before the other arrives (OR7.1).
-    pub(super) fn add_implied_by(&mut self, colocation: &Colocation) {
-        if colocation.score != Score::MINUS_INFINITY {
-            return;
+    pub fn inverse(self) -> Phase {
+        match self {
+            Phase::Demote => Phase::Promote,
+            Phase::Stop => Phase::Start,
+            Phase::Start => Phase::Stop,
+            Phase::Promote => Phase::Demote,
         }
-        let arrivals = |role| match role {
-            Some(Role::Promoted) => vec![Task::Promote],
-            Some(Role::Unpromoted) => vec![Task::Start, Task::Demote],
-            _ => vec![Task::Start],
-        };
-        let dependent = (colocation.dependent, arrivals(colocation.dependent_role));
-        let primary = (colocation.primary, arrivals(colocation.primary_role));
-        for (leaving, arriving) in [(&dependent, &primary), (&primary, &dependent)] {
-            for departure in leaving.1.iter().filter_map(opposite) {
-                for arrival in &arriving.1 {
-                    self.add((leaving.0, &departure), (arriving.0, arrival), Marks::VACATE);
-                }
-            }
+    }
+
+    pub fn task(self) -> Task {
+        match self {
+            Phase::Demote => Task::Demote,
+            Phase::Stop => Task::Stop,
+            Phase::Start => Task::Start,
+            Phase::Promote => Task::Promote,
+        }
+    }
+
+    /// The name of the pseudo-action that marks the end of the phase.
+    pub fn completion(self) -> Task {
+        match self {
+            Phase::Demote => Task::Demoted,
+            Phase::Stop => Task::Stopped,
+            Phase::Start => Task::Running,
+            Phase::Promote => Task::Promoted,
         }
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum OrderingKind {
     Mandatory,
     Optional,
     Serialize,
 }
 
-/// How strongly a constraint or set orders its resources.
-#[derive(Debug, Clone, Copy)]
-struct Strength {
-    kind: Kind,
-    symmetric: bool,
+/// A phase of one resource follows a phase of others.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Ordering {
+    pub first: Vec<ResourceIdx>,
+    pub first_phase: Phase,
+    /// How many of `first` are enough, if not all are required.
+    pub at_least: Option<usize>,
+    pub then: ResourceIdx,
+    pub then_phase: Phase,
+    pub kind: OrderingKind,
+    pub is_symmetrical: bool,
 }
 
-impl Strength {
-    /// The effects of a constraint in the direction in which it is written (OR3.3).
-    fn forward(self, first: &Task) -> Marks {
-        match self.kind {
-            Kind::Optional => Marks::PLAIN,
-            Kind::Serialize => Marks::SERIAL,
-            Kind::Mandatory if self.symmetric => {
-                Marks::PLAIN
-                    | Marks::TRIGGER
-                    | Marks::GATE.when(matches!(first, Task::Start | Task::Promote | Task::MigrateFrom))
-            }
-            Kind::Mandatory => Marks::PLAIN | Marks::ONE_WAY,
-        }
-    }
-
-    fn inverse(self) -> Marks {
-        match self.kind {
-            Kind::Optional => Marks::PLAIN,
-            Kind::Serialize => Marks::SERIAL,
-            Kind::Mandatory => Marks::PLAIN | Marks::UNWIND,
+impl Ordering {
+    /// A mandatory and symmetrical ordering of the same phase of two resources.
+    pub fn new(first: ResourceIdx, then: ResourceIdx, phase: Phase) -> Ordering {
+        Ordering {
+            first: vec![first],
+            first_phase: phase,
+            at_least: None,
+            then,
+            then_phase: phase,
+            kind: OrderingKind::Mandatory,
+            is_symmetrical: true,
         }
     }
 }
 
-fn opposite(task: &Task) -> Option<Task> {
-    match task {
-        Task::Start => Some(Task::Stop),
-        Task::Stop => Some(Task::Start),
-        Task::Promote => Some(Task::Demote),
-        Task::Demote => Some(Task::Promote),
-        Task::Running => Some(Task::Stopped),
-        Task::Stopped => Some(Task::Running),
-        Task::Promoted => Some(Task::Demoted),
-        Task::Demoted => Some(Task::Promoted),
-        _ => None,
-    }
+/// The options that a set inherits from its constraint.
+#[derive(Clone, Copy)]
+struct Style {
+    kind: OrderingKind,
+    is_symmetrical: bool,
 }
 
-/// A `resource_set`, or one side of a constraint that names a tag or template.
-struct Set<'a> {
-    id: &'a str,
-    members: Vec<&'a str>,
-    action: Task,
-    sequential: Option<bool>,
-    requires_all: bool,
-    strength: Strength,
-}
+impl Style {
+    const DEFAULT: Style = Style { kind: OrderingKind::Mandatory, is_symmetrical: true };
 
-impl<'a> Set<'a> {
-    /// The members that are ordered directly after the previous set (OR4.4).
-    fn head(&self) -> &[&'a str] {
-        if self.sequential == Some(true) { &self.members[..self.members.len().min(1)] } else { &self.members }
+    fn overridden_by(self, element: Element<'_>) -> Style {
+        let kinds = [
+            ("Mandatory", OrderingKind::Mandatory),
+            ("Optional", OrderingKind::Optional),
+            ("Serialize", OrderingKind::Serialize),
+        ];
+        let kind = match (element.attr("kind"), element.attr("score")) {
+            (Some(text), _) => keyword(text, &kinds).unwrap_or(OrderingKind::Mandatory),
+            (None, Some(score)) if score.parse() == Ok(Score::ZERO) => OrderingKind::Optional,
+            (None, Some(_)) => OrderingKind::Mandatory,
+            (None, None) => self.kind,
+        };
+        let is_symmetrical = flag(element, "symmetrical").unwrap_or(self.is_symmetrical);
+        Style { kind, is_symmetrical: is_symmetrical && kind != OrderingKind::Serialize }
     }
 
-    fn tail(&self) -> &[&'a str] {
-        if self.sequential == Some(true) {
-            &self.members[self.members.len().saturating_sub(1)..]
-        } else {
-            &self.members
+    fn ordering(
+        self,
+        first: &[ResourceIdx],
+        first_phase: Phase,
+        then: ResourceIdx,
+        then_phase: Phase,
+    ) -> Ordering {
+        Ordering {
+            first: first.to_vec(),
+            first_phase,
+            at_least: None,
+            then,
+            then_phase,
+            kind: self.kind,
+            is_symmetrical: self.is_symmetrical,
         }
     }
 }
 
-/// A set at one end of the orderings between two sets.
-struct SetEnd<'a> {
-    set: &'a Set<'a>,
-    /// The head or tail that faces the other set.
-    facing: &'a [&'a str],
-    action: &'a Task,
+fn flag(element: Element<'_>, name: &str) -> Option<bool> {
+    element.attr(name).and_then(parse_bool)
+}
+
+fn phase(text: Option<&str>, default: Phase) -> Result<Phase, Defect> {
+    let words = [
+        ("start", Phase::Start),
+        ("stop", Phase::Stop),
+        ("promote", Phase::Promote),
+        ("demote", Phase::Demote),
+    ];
+    text.map_or(Ok(default), |text| keyword(text, &words).ok_or_else(|| invalid("action", text)))
+}
+
+fn resources(references: &References<'_>, names: &[&str]) -> Result<Vec<ResourceIdx>, Defect> {
+    names.iter().map(|name| references.known_resource(name)).collect()
 }
 
 pub(super) fn read<'a>(
@@ -186,204 +157,79 @@ pub(super) fn read<'a>(
     constraint: Element<'a>,
     out: &mut Constraints,
 ) -> Result<(), Defect> {
-    let id = required(constraint, "id")?;
-    let mut reader =
-        Reader { references, constraint, id, out: &mut out.orderings, messages: &mut out.messages };
-    let kind = reader.kind(constraint).unwrap_or(Kind::Mandatory);
-    let strength = Strength { kind, symmetric: reader.is_symmetric(constraint, kind) };
-    let sets = reader.sets(strength)?;
-    if sets.is_empty() {
-        return reader.without_sets(strength);
+    let style = Style::DEFAULT.overridden_by(constraint);
+    let sets = references.sets(constraint).ok_or(Defect::BrokenReference)?;
+    if !sets.is_empty() {
+        return read_sets(references, &sets, style, &mut out.orderings);
     }
-    // Each set is ordered within itself and after the previous one (OR4.2).
-    let mut previous = None;
-    for later in &sets {
-        reader.within(later)?;
-        let Some(earlier) = previous.replace(later) else { continue };
-        let first = SetEnd { set: earlier, facing: earlier.tail(), action: &earlier.action };
-        let then = SetEnd { set: later, facing: later.head(), action: &later.action };
-        reader.between(&first, &then, strength.forward(&earlier.action))?;
-        if strength.symmetric {
-            let Some([undo_first, undo_then]) = reader.opposites(first.action, then.action) else { break };
-            reader.between(
-                &SetEnd { action: &undo_then, ..then },
-                &SetEnd { action: &undo_first, ..first },
-                strength.inverse(),
-            )?;
-        }
+
+    let side = |name| resources(references, &references.expand(required(constraint, name)?)?);
+    let first = side("first")?;
+    let first_phase = phase(constraint.attr("first-action"), Phase::Start)?;
+    let then_phase = phase(constraint.attr("then-action"), first_phase)?;
+
+    let clone = first
+        .first()
+        .map(|only| references.state.resource(*only))
+        .filter(|only| first.len() == 1 && only.as_clone().is_some());
+    let minimum = clone.map_or(0, |clone| match clone.meta.get("clone-min") {
+        None => usize::from(flag(constraint, "require-all") == Some(false)),
+        text => parse_uint(text) as usize,
+    });
+    for then in side("then")? {
+        out.orderings.push(match clone.filter(|_| minimum > 0) {
+            Some(clone) => Ordering {
+                at_least: Some(minimum),
+                // The clone itself demands the minimum, whatever the kind of the constraint.
+                kind: OrderingKind::Mandatory,
+                ..style.ordering(&clone.children, first_phase, then, then_phase)
+            },
+            None => style.ordering(&first, first_phase, then, then_phase),
+        });
     }
     Ok(())
 }
 
-/// Declares the orderings of one constraint.
-struct Reader<'a, 'b> {
-    references: &'b References<'a>,
-    constraint: Element<'a>,
-    id: &'a str,
-    out: &'b mut Orderings,
-    messages: &'b mut Messages,
-}
+fn read_sets(
+    references: &References<'_>,
+    sets: &[ResourceSet<'_>],
+    style: Style,
+    out: &mut Vec<Ordering>,
+) -> Result<(), Defect> {
+    // What the previous set demands of the next: its resources, their phase, and how many are enough.
+    let mut previous: Option<(Vec<ResourceIdx>, Phase, Option<usize>)> = None;
+    for set in sets {
+        let members = resources(references, &set.members)?;
+        let own_phase = phase(set.element.attr("action"), Phase::Start)?;
+        let own_style = style.overridden_by(set.element);
+        let is_sequential = flag(set.element, "sequential") != Some(false);
 
-impl<'a> Reader<'a, '_> {
-    /// How strict a constraint or set is, from `kind` or the older `score` (OR3.1).
-    fn kind(&mut self, element: Element<'_>) -> Option<Kind> {
-        let Some(text) = element.attr("kind") else {
-            let score = self.references.state.config.options.score(element.attr("score")?);
-            return Some(if score.is_none_or(|score| score == Score::ZERO) {
-                Kind::Optional
-            } else {
-                Kind::Mandatory
-            });
-        };
-        let kind = keyword(
-            text,
-            &[("Mandatory", Kind::Mandatory), ("Optional", Kind::Optional), ("Serialize", Kind::Serialize)],
-        );
-        if kind.is_none() {
-            self.messages.error(format!(
-                "Resetting 'kind' for constraint {} to 'Mandatory' because '{text}' is not valid",
-                self.id
-            ));
-        }
-        kind.or(Some(Kind::Mandatory))
-    }
-
-    /// Whether the opposite actions are ordered in reverse as well (OR3.2).
-    fn is_symmetric(&mut self, element: Element<'_>, kind: Kind) -> bool {
-        let written = [element, self.constraint].into_iter().find_map(|owner| flag(owner, "symmetrical"));
-        if kind == Kind::Serialize && written == Some(true) {
-            self.messages.warning(format!(
-                "Ignoring symmetrical for '{}' because the kind Serialize has no inverse",
-                self.id
-            ));
-        }
-        kind != Kind::Serialize && written != Some(false)
-    }
-
-    fn opposites(&mut self, first: &Task, then: &Task) -> Option<[Task; 2]> {
-        let both = opposite(first).zip(opposite(then));
-        if both.is_none() {
-            self.messages.warning(format!(
-                "Cannot invert constraint '{}'; add the inverse ordering as another constraint",
-                self.id
-            ));
-        }
-        both.map(<[Task; 2]>::from)
-    }
-
-    /// The sets of a constraint, including those that tags and templates stand for (OR4.1).
-    fn sets(&mut self, strength: Strength) -> Result<Vec<Set<'a>>, Defect> {
-        let (references, constraint) = (self.references, self.constraint);
-        let mut sets = Vec::new();
-        for set in references.sets(constraint).ok_or(Defect::BrokenReference)? {
-            let element = set.element;
-            // OR4.3: a set's score affects only its symmetry.
-            let own_kind = self.kind(element).unwrap_or(strength.kind);
-            let kind = if element.attr("kind").is_some() { own_kind } else { strength.kind };
-            sets.push(Set {
-                id: element.attr("id").unwrap_or_default(),
-                members: set.members,
-                action: element.attr("action").map_or(Task::Start, Task::from),
-                sequential: element.attr("sequential").map(base::is_true),
-                requires_all: flag(element, "require-all") != Some(false),
-                strength: Strength { kind, symmetric: self.is_symmetric(element, own_kind) },
-            });
-        }
-        let is_tag = |side| constraint.attr(side).is_some_and(|name| references.is_list(name));
-        if sets.is_empty() && (is_tag("first") || is_tag("then")) {
-            for (side, action) in [("first", "first-action"), ("then", "then-action")] {
-                let (id, action) =
-                    (required(constraint, side)?, constraint.attr(action).map_or(Task::Start, Task::from));
-                sets.push(Set {
-                    id,
-                    members: references.expand(id)?,
-                    action,
-                    sequential: Some(false),
-                    requires_all: true,
-                    strength,
+        // Unless the sequence is explicit, all members are ordered with the neighbouring sets, and not only those at the ends.
+        let has_ends = flag(set.element, "sequential") == Some(true);
+        for (position, &member) in members.iter().enumerate() {
+            let earlier = match own_style.kind {
+                OrderingKind::Serialize => &members[..position],
+                _ if is_sequential => &members[position.saturating_sub(1)..position],
+                _ => &[],
+            };
+            if !earlier.is_empty() {
+                out.push(own_style.ordering(earlier, own_phase, member, own_phase));
+            }
+            if let Some((first, first_phase, at_least)) = &previous
+                && (position == 0 || !has_ends || at_least.is_some())
+            {
+                out.push(Ordering {
+                    at_least: *at_least,
+                    ..style.ordering(first, *first_phase, member, own_phase)
                 });
             }
         }
-        Ok(sets)
-    }
 
-    /// Reads an ordering of two named resources (OR3.3 to OR3.5).
-    fn without_sets(&mut self, strength: Strength) -> Result<(), Defect> {
-        let (references, constraint) = (self.references, self.constraint);
-        let first = references.known_resource(required(constraint, "first")?)?;
-        let then = references.known_resource(required(constraint, "then")?)?;
-        let first_action = constraint.attr("first-action").map_or(Task::Start, Task::from);
-        let then_action = constraint.attr("then-action").map_or(first_action.clone(), Task::from);
-        let (resource, marks) = (references.state.resource(first), strength.forward(&first_action));
-        let minimum = match (resource.meta.get("clone-min"), constraint.attr("require-all")) {
-            _ if resource.as_clone().is_none() => 0,
-            (Some(minimum), _) => min_int(Some(minimum), 0) as usize,
-            (None, requires_all) => usize::from(requires_all.is_some() && !is_true(requires_all)),
-        };
-        if minimum == 0 {
-            self.out.add((first, &first_action), (then, &then_action), marks);
-        } else {
-            let threshold = self.out.add_threshold(format!("clone-one-or-more:{}", self.id), minimum);
-            for &instance in &resource.children {
-                self.out.add_vote(instance, &first_action, &threshold);
-            }
-            self.out.add_after(&threshold, then, &then_action, marks);
-        }
-        if strength.symmetric
-            && let Some([undo_first, undo_then]) = self.opposites(&first_action, &then_action)
-        {
-            self.out.add((then, &undo_then), (first, &undo_first), strength.inverse());
-        }
-        Ok(())
+        previous = Some(match members.last() {
+            _ if flag(set.element, "require-all") == Some(false) => (members, own_phase, Some(1)),
+            Some(&last) if has_ends => (vec![last], own_phase, None),
+            _ => (members, own_phase, None),
+        });
     }
-
-    fn resources(&self, names: &[&str]) -> Result<Vec<ResourceIdx>, Defect> {
-        names.iter().map(|name| self.references.known_resource(name)).collect()
-    }
-
-    /// Orders the members of one set (OR4.3).
-    fn within(&mut self, set: &Set<'_>) -> Result<(), Defect> {
-        let (members, action, strength) = (self.resources(&set.members)?, &set.action, set.strength);
-        let is_sequential = set.sequential != Some(false);
-        let reach = if strength.kind == Kind::Serialize { members.len() } else { usize::from(is_sequential) };
-        for (position, &member) in members.iter().enumerate() {
-            for &later in members[position + 1..].iter().take(reach) {
-                self.out.add((member, action), (later, action), strength.forward(action));
-            }
-        }
-        if strength.symmetric
-            && is_sequential
-            && let Some(undo) = opposite(action)
-        {
-            for pair in members.windows(2) {
-                self.out.add((pair[1], &undo), (pair[0], &undo), strength.inverse());
-            }
-        }
-        Ok(())
-    }
-
-    /// Orders two adjacent sets, through a threshold if one member of the first is enough (OR4.4 and OR4.5).
-    fn between(&mut self, first: &SetEnd<'_>, then: &SetEnd<'_>, marks: Marks) -> Result<(), Defect> {
-        if first.set.requires_all || matches!(first.action, Task::Stop | Task::Demote) {
-            let later = self.resources(then.facing)?;
-            for earlier in self.resources(first.facing)? {
-                for &later in &later {
-                    self.out.add((earlier, first.action), (later, then.action), marks);
-                }
-            }
-            return Ok(());
-        }
-        let threshold = self.out.add_threshold(format!("one-or-more:{}", first.set.id), 1);
-        for earlier in self.resources(&first.set.members)? {
-            self.out.add_vote(earlier, first.action, &threshold);
-        }
-        for later in self.resources(&then.set.members)? {
-            self.out.add_after(&threshold, later, then.action, marks);
-        }
-        Ok(())
-    }
-}
-
-fn flag(element: Element<'_>, name: &str) -> Option<bool> {
-    element.attr(name).and_then(base::parse_bool)
+    Ok(())
 }

@@ -1,4 +1,4 @@
-//! The names in constraints: resources, templates, tags and sets (C7).
+//! The names in constraints: resources, templates, tags and sets.
 
 use std::collections::HashSet;
 
@@ -11,7 +11,7 @@ use crate::{ClusterState, ResourceIdx};
 
 pub(crate) struct ResourceSet<'a> {
     pub element: Element<'a>,
-    /// Templates and tags are replaced, as far as C7.4 allows.
+    /// Templates and tags are replaced. Unknown names are kept.
     pub members: Vec<&'a str>,
 }
 
@@ -38,9 +38,16 @@ impl<'a> References<'a> {
         References { state, lists }
     }
 
-    /// The resource that a name in a constraint refers to (C7.2).
+    /// The resource that a name in a constraint refers to.
     pub fn resource(&self, name: &str) -> Option<ResourceIdx> {
-        let found = self.state.find(name)?;
+        // The name of a cloned primitive must mean the same before and after its first probe.
+        let is_anonymous = |instance: &ResourceIdx| {
+            self.state.resource(*instance).is_primitive() && !self.state.resource(*instance).is_unique
+        };
+        let found = self
+            .state
+            .find(name)
+            .or_else(|| self.state.config.resource_with_id(&format!("{name}:0")).filter(is_anonymous))?;
         Some(if self.state.resource(found).id.as_str() == name {
             found
         } else {
@@ -52,7 +59,7 @@ impl<'a> References<'a> {
         self.resource(name).ok_or_else(|| Defect::UnknownName(name.into()))
     }
 
-    /// Whether a name is that of a template or tag (C7.3).
+    /// Whether a name is that of a template or tag.
     pub fn is_list(&self, name: &str) -> bool {
         self.lists.contains_key(name) && self.resource(name).is_none()
     }
@@ -64,36 +71,18 @@ impl<'a> References<'a> {
             .or_else(|unknown| self.lists.get(name).cloned().ok_or(unknown))
     }
 
-    /// The sets of a constraint (C7.4, C7.6); `None` if an `id-ref` has no target.
+    /// The sets of a constraint; `None` if an `id-ref` has no target.
     pub fn sets(&self, constraint: Element<'a>) -> Option<Vec<ResourceSet<'a>>> {
-        let cib = constraint.document();
-        let (mut sets, mut seen) = (Vec::new(), HashSet::new());
-        let mut next = constraint.child("resource_set").map(Element::id);
-        while let Some(written) = next {
-            let element = cib.element(rules::resolve(cib, written)?);
-            if !seen.insert(element.id()) {
-                break;
-            }
-            let members =
-                element.children_named("resource_ref").map(|member| member.attr("id").unwrap_or_default());
-            sets.push(ResourceSet { element, members: members.collect() });
-            let mut later = std::iter::successors(cib.next_sibling(element.id()), |id| cib.next_sibling(*id));
-            next = later.find(|id| cib.name(*id) == "resource_set");
-        }
-        if sets
-            .iter()
-            .flat_map(|set| &set.members)
-            .all(|name| self.resource(name).is_some() || self.is_list(name))
-        {
-            for set in &mut sets {
-                set.members =
-                    set.members.iter().flat_map(|name| self.expand(name).unwrap_or_default()).collect();
-            }
-        }
-        Some(sets)
+        let set = |element| ResourceSet { element, members: self.members(element) };
+        constraint.children_named("resource_set").map(|written| dereference(written).map(set)).collect()
     }
 
-    /// Visits the resources of a location or ticket constraint, each with its set, up to the first unknown one (S3.1).
+    fn members(&self, set: Element<'a>) -> Vec<&'a str> {
+        let names = set.children_named("resource_ref").map(|member| member.attr("id").unwrap_or_default());
+        names.flat_map(|name| self.expand(name).unwrap_or_else(|_| vec![name])).collect()
+    }
+
+    /// Visits the resources of a location or ticket constraint, each with its set, up to the first unknown one.
     pub fn for_each_resource(
         &self,
         constraint: Element<'a>,
@@ -113,4 +102,10 @@ impl<'a> References<'a> {
         }
         Ok(())
     }
+}
+
+/// The element itself, or the one that its `id-ref` names.
+pub(super) fn dereference(element: Element<'_>) -> Option<Element<'_>> {
+    let cib = element.document();
+    rules::resolve(cib, element.id()).map(|target| cib.element(target))
 }

@@ -1,4 +1,4 @@
-//! Ticket constraints (S6.1).
+//! Ticket constraints.
 
 use cib_model::text::Str;
 use xml::Element;

@@ -1,64 +1,40 @@
-//! The parameters and meta attributes that an action is executed with (GR4).
+//! The parameters and meta attributes that an action is executed with.
 
-use base::Task;
+use base::{OcfExit, Task};
 use cib_model::text::{Str, Table, meta_name, ms_to_s};
 
-use super::names;
-use crate::actions::{Action, ActionIdx, Actions, Detail, Fencing, Inputs, Operation};
+use super::{Action, Power, Work};
+use crate::config::{CloneSettings, Resource};
 use crate::observed::FenceReason;
-use crate::{NodeIdx, ResourceIdx};
+use crate::plan::{Access, unfencing};
+use crate::{ClusterState, NodeIdx, ResourceIdx, Schedule};
 
-/// The operation whose definition supplies an action's settings (RO4.1).
-pub(super) fn defining_task(plan: &Actions, id: ActionIdx) -> Task {
-    match plan.table.detail(id) {
-        Some(Detail::Cancellation { was_in_effect: false, .. }) => Task::Cancel,
-        _ => plan.table.operations.task(plan.table[id].operation),
-    }
-}
-
-/// The node that the graph names for an action (GR5.3).
+/// The node that the graph names for an action.
 pub(super) fn named_node(action: &Action) -> Option<NodeIdx> {
-    action.node.filter(|_| !action.is_pseudo() || action.operation.fence_action().is_some())
+    action.node.filter(|_| !action.is_pseudo || matches!(action.work, Work::Fence(_)))
 }
 
-/// The operation that an action performs or, for a notification, is about.
-pub(super) fn subject(action: &Action) -> Operation {
-    action.operation.notification().map_or(action.operation, |(_, phase)| phase.opening())
-}
-
-/// The contents of `<attributes>`, sorted by name.
-pub(super) fn of(inputs: Inputs<'_>, plan: &Actions, id: ActionIdx) -> Vec<(Str, Str)> {
-    let (state, action) = (inputs.state, &plan.table[id]);
-    // The graph already has the times that these rules propose.
-    let recheck = &mut { plan.recheck };
+/// The contents of `<attributes>`, sorted by name. `variables` are those of the clone's notifications.
+pub(super) fn of(schedule: &Schedule, action: &Action, variables: Option<&Table>) -> Vec<(Str, Str)> {
+    let state = &schedule.state;
     let mut all = Attributes(vec![("crm_feature_set".into(), base::CRM_FEATURE_SET.into())]);
-    if let Some(resource) = action.resource {
-        from_resource(inputs, resource, &mut all);
-        if let Some(node) = action.node {
-            all.extend(&state.operation_parameters(
-                resource,
-                &defining_task(plan, id),
-                action.interval_ms,
-                node,
-                recheck,
-            ));
-        }
-        if let Some(host) = plan.goals.address_host(inputs, resource) {
-            all.0.push(("addr".into(), state.node(host).name.clone()));
-        }
-        if inputs.is_primitive(resource) {
-            all.extend(&state.parameters(resource, action.node, recheck));
-        }
-    }
     if let Some(node) = named_node(action) {
         all.meta("on_node", state.node(node).name.clone());
         all.meta("on_node_uuid", state.node(node).id.clone());
     }
-    from_action(inputs, plan, id, &mut all);
-    if let Some((resource, host)) = action.resource.zip(physical_host(inputs, plan, action)) {
-        all.meta("physical-host", state.node(host).name.clone());
-        all.copy_meta(&inputs.resource(resource).meta, "container-attribute-target");
+    from_work(schedule, action, &mut all);
+    if let Some(variables) = variables {
+        all.extend_meta(variables);
     }
+    if let Some(resource) = action.resource {
+        all.0.extend(
+            PROPERTIES
+                .iter()
+                .filter_map(|(name, property)| Some((Str::lit(name), property.of(state, resource)?))),
+        );
+        from_definition(schedule, action, resource, &mut all);
+    }
+
     all.0.sort_by(|one, other| one.0.cmp(&other.0));
     all.0.dedup_by(|later, earlier| later.0 == earlier.0);
     all.0
@@ -89,121 +65,162 @@ impl Attributes {
     }
 }
 
-/// Adds the meta attributes that describe the resource to its agent (GR4.3).
-fn from_resource(inputs: Inputs<'_>, id: ResourceIdx, all: &mut Attributes) {
-    let resource = inputs.resource(id);
-    if resource.is_primitive() {
-        if let Some(number) = resource.instance {
-            all.meta("clone", number.to_string());
-        }
-        all.copy_meta(&resource.meta, "clone");
-        all.copy_meta(&resource.meta, "remote-node");
-        if let Some(launcher) = resource.launcher {
-            all.meta("container", inputs.resource(launcher).id.clone());
-        }
-        all.0
-            .extend(resource.meta.get_str("external-ip").map(|address| ("pcmk_external_ip".into(), address)));
-    }
-    let clone = inputs.resource(inputs.outermost(id));
-    let Some(limits) = clone.as_clone() else { return };
-    all.meta("globally-unique", clone.is_unique.to_string());
-    all.meta("notify", clone.notify.to_string());
-    all.meta("clone-max", limits.max.to_string());
-    all.meta("clone-node-max", limits.node_max.to_string());
-    if clone.is_promotable {
-        for (max, node_max) in [("promoted-max", "promoted-node-max"), ("master-max", "master-node-max")] {
-            all.meta(max, limits.promoted_max.to_string());
-            all.meta(node_max, limits.promoted_node_max.to_string());
-        }
+/// Where a value that describes a resource to its agent comes from.
+enum Property {
+    Meta(&'static str),
+    InstanceNumber,
+    Launcher,
+    CloneFlag(fn(&Resource) -> bool),
+    CloneLimit(fn(&CloneSettings) -> u32),
+    PromotionLimit(fn(&CloneSettings) -> u32),
+}
+
+const PROPERTIES: &[(&str, Property)] = &[
+    ("CRM_meta_clone", Property::InstanceNumber),
+    ("CRM_meta_clone", Property::Meta("clone")),
+    ("CRM_meta_clone_max", Property::CloneLimit(|clone| clone.max)),
+    ("CRM_meta_clone_node_max", Property::CloneLimit(|clone| clone.node_max)),
+    ("CRM_meta_container", Property::Launcher),
+    ("CRM_meta_globally_unique", Property::CloneFlag(|clone| clone.is_unique)),
+    ("CRM_meta_master_max", Property::PromotionLimit(|clone| clone.promoted_max)),
+    ("CRM_meta_master_node_max", Property::PromotionLimit(|clone| clone.promoted_node_max)),
+    ("CRM_meta_notify", Property::CloneFlag(|clone| clone.notify)),
+    ("CRM_meta_promoted_max", Property::PromotionLimit(|clone| clone.promoted_max)),
+    ("CRM_meta_promoted_node_max", Property::PromotionLimit(|clone| clone.promoted_node_max)),
+    ("CRM_meta_remote_node", Property::Meta("remote-node")),
+    ("pcmk_external_ip", Property::Meta("external-ip")),
+];
+
+impl Property {
+    fn of(&self, state: &ClusterState, resource: ResourceIdx) -> Option<Str> {
+        let primitive = || Some(state.resource(resource)).filter(|own| own.is_primitive());
+        let whole = || state.resource(state.config.outermost(resource));
+        Some(match self {
+            Property::Meta(name) => primitive()?.meta.get_str(name)?,
+            Property::InstanceNumber => primitive()?.instance?.to_string().into(),
+            Property::Launcher => state.resource(primitive()?.launcher?).id.clone(),
+            Property::CloneFlag(flag) => whole().as_clone().map(|_| flag(whole()))?.to_string().into(),
+            Property::PromotionLimit(_) if !whole().is_promotable => return None,
+            Property::CloneLimit(limit) | Property::PromotionLimit(limit) => {
+                limit(whole().as_clone()?).to_string().into()
+            }
+        })
     }
 }
 
-/// Adds the meta attributes that are particular to this action (GR4.2).
-fn from_action(inputs: Inputs<'_>, plan: &Actions, id: ActionIdx, all: &mut Attributes) {
-    let (state, table, action) = (inputs.state, &plan.table, &plan.table[id]);
-    if action.expected != 0 {
-        all.meta("op_target_rc", action.expected.to_string());
+/// Adds the configured parameters and the settings of the operation.
+fn from_definition(schedule: &Schedule, action: &Action, resource: ResourceIdx, all: &mut Attributes) {
+    let state = &schedule.state;
+    // The graph already has the times that these rules propose.
+    let recheck = &mut { schedule.graph.recheck };
+    let (task, interval_ms) = action.operation();
+    all.extend_meta(&state.operation_settings(resource, &task, interval_ms, action.node, recheck).meta);
+
+    let Some(node) = action.node else { return };
+    all.extend(&state.operation_parameters(resource, &task, interval_ms, node, recheck));
+    if state.resource(resource).uses_host_address
+        && let Some(host) = state
+            .resource(resource)
+            .launcher
+            .and_then(|container| schedule.placement.node(container).or(state.current_node(container)))
+    {
+        all.0.push(("addr".into(), state.node(host).name.clone()));
     }
-    match action.operation {
-        Operation::ClearFailcount | Operation::Shutdown => all.meta("op_no_wait", "true"),
-        Operation::Frame(step, _) | Operation::FencingFrame(step) => {
-            all.meta("notify_key_type", step.name());
-            all.meta("notify_key_operation", &names::notified_task(table, action.operation));
-            all.meta("notify_type", if step.is_after() { "post" } else { "pre" });
-            all.meta("notify_operation", &table.operations.task(subject(action)));
-        }
-        Operation::MigrateTo
-            if !action.is_cancellation()
-                && action.resource.is_some_and(|resource| !inputs.resource(resource).is_connection) =>
-        {
-            all.meta("record-pending", "true");
-        }
-        _ => {}
+    all.extend(&state.parameters(resource, Some(node), recheck));
+    if let Some(host) = physical_host(schedule, action) {
+        all.meta("physical-host", state.node(host).name.clone());
+        all.copy_meta(&state.resource(resource).meta, "container-attribute-target");
     }
-    match table.detail(id) {
-        Some(Detail::Fencing(fencing)) => from_fencing(inputs, plan, action, fencing, all),
-        Some(Detail::Migration { source, target }) => {
-            all.meta("migrate_source", state.node_name(*source));
-            all.meta("migrate_target", state.node_name(*target));
+}
+
+/// Adds the meta attributes that are particular to this action.
+fn from_work(schedule: &Schedule, action: &Action, all: &mut Attributes) {
+    let state = &schedule.state;
+    match &action.work {
+        Work::Probe { expected } | Work::Recurring { expected, .. } if *expected != OcfExit::OK => {
+            all.meta("op_target_rc", expected.0.to_string())
         }
-        Some(Detail::Cancellation { call_id, .. }) => {
-            all.meta("operation", &table.operations.task(action.operation));
+        Work::ClearFailures | Work::Shutdown => all.meta("op_no_wait", "true"),
+        Work::Notify(round) | Work::Notified(round) => {
+            all.meta("notify_key_type", round.word());
+            let clone =
+                action.resource.map(|resource| state.resource_state(state.config.outermost(resource)));
+            let reports_fencing = round.event() == Task::Stopped
+                && clone.is_some_and(|clone| {
+                    clone.active_on.iter().any(|node| schedule.plan.access(*node).is_fenced())
+                });
+            all.meta("notify_key_operation", &if reports_fencing { Task::Fence } else { round.event() });
+            all.meta("notify_type", round.word());
+            all.meta("notify_operation", &round.phase.task());
+        }
+        Work::NotifyLoss { instance, node } => {
+            all.meta("notify_key_type", "post");
+            all.meta("notify_key_operation", &Task::Fence);
+            all.meta("notify_type", "post");
+            all.meta("notify_operation", &Task::Stop);
+            all.meta("notify_stop_resource", state.resource(*instance).id.as_str());
+            all.meta("notify_stop_uname", state.node_name(*node));
+        }
+        Work::MigrateTo(migration) | Work::MigrateFrom(migration) => {
+            all.meta("migrate_source", state.node_name(migration.source));
+            all.meta("migrate_target", state.node_name(migration.target));
+            // If the source is lost meanwhile, only this record shows that the resource may be on the target.
+            if action.task() == Task::MigrateTo
+                && action.resource.is_some_and(|resource| !state.resource(resource).is_connection)
+            {
+                all.meta("record-pending", "true");
+            }
+        }
+        Work::Cancel { task, call_id, .. } => {
+            all.meta("operation", task);
             if let Some(call_id) = call_id {
                 all.meta("call-id", call_id.to_string());
             }
         }
-        Some(Detail::Notified { variables, .. }) => all.extend_meta(variables),
-        Some(Detail::Threshold { .. }) | None => {}
-    }
-    if let Some(resource) = action.resource {
-        let task = defining_task(plan, id);
-        all.extend_meta(
-            &state
-                .operation_settings(resource, &task, action.interval_ms, action.node, &mut { plan.recheck })
-                .meta,
-        );
-    }
-    // A notification learns from its round which event it is about (NT2.4).
-    if let Some(Detail::Notified { step: Some(step), .. }) = table.detail(id) {
-        from_action(inputs, plan, *step, all);
+        Work::Fence(power) if let Some(node) = action.node => from_fencing(schedule, *power, node, all),
+        _ => {}
     }
 }
 
-fn from_fencing(
-    inputs: Inputs<'_>,
-    plan: &Actions,
-    action: &Action,
-    fencing: &Fencing,
-    all: &mut Attributes,
-) {
-    all.meta("stonith_action", action.operation.fence_action().unwrap_or_default());
-    if inputs.options().uses_unfencing {
-        all.meta("digests-all", fencing.full_digests.as_str());
-        all.meta("digests-secure", fencing.public_digests.as_str());
+fn from_fencing(schedule: &Schedule, power: Power, node: NodeIdx, all: &mut Attributes) {
+    let state = &schedule.state;
+    all.meta("stonith_action", power.as_str());
+    if state.config.options.uses_unfencing {
+        let entries = unfencing::device_entries(state, node, &mut { schedule.graph.recheck });
+        for (column, name) in ["digests-all", "digests-secure"].into_iter().enumerate() {
+            all.meta(
+                name,
+                entries.iter().flat_map(|entry| [entry[column].as_str(), ","]).collect::<String>(),
+            );
+        }
     }
-    let delay_ms = inputs.options().priority_fencing_delay_ms;
-    if delay_ms > 0 && fencing.reason == Some(FenceReason::NoLongerMember) {
-        let is_delayed = action.node.is_some_and(|target| deserves_head_start(inputs, plan, target));
-        all.meta("priority-fencing-delay", if is_delayed { ms_to_s(delay_ms) } else { 0 }.to_string());
+
+    let delay_ms = state.config.options.priority_fencing_delay_ms;
+    if delay_ms > 0 && *schedule.plan.access(node) == Access::Fence(FenceReason::NoLongerMember) {
+        let delay_s = if deserves_head_start(state, node) { ms_to_s(delay_ms) } else { 0 };
+        all.meta("priority-fencing-delay", delay_s.to_string());
     }
 }
 
-/// Whether the target should win if both sides of a split try to fence each other (FN2.3).
-fn deserves_head_start(inputs: Inputs<'_>, plan: &Actions, target: NodeIdx) -> bool {
-    let members = || inputs.nodes().iter().copied().filter(|node| inputs.state.node(*node).is_cluster_node());
-    let priority = |node| inputs.state.node_state(node).priority;
-    !plan.goals.nodes[target].online
-        && members().filter(|node| plan.goals.nodes[*node].online).count() <= members().count() / 2
-        && members().all(|node| priority(node) <= priority(target))
-        && members().any(|node| priority(node) < priority(target))
+/// Whether the target should win if both sides of a split try to fence each other.
+fn deserves_head_start(state: &ClusterState, target: NodeIdx) -> bool {
+    let members = || state.nodes().filter(|(node, _)| node.is_cluster_node()).map(|(_, member)| member);
+    let priority = state.node_state(target).priority;
+    members().filter(|member| member.online).count() <= members().count() / 2
+        && members().all(|member| member.priority <= priority)
+        && members().any(|member| member.priority < priority)
 }
 
-/// The host of a guest node, for agents that keep their node attributes there (RM4.4).
-fn physical_host(inputs: Inputs<'_>, plan: &Actions, action: &Action) -> Option<NodeIdx> {
-    let launcher = inputs.state.config.node_launcher(action.node?).filter(|_| !action.is_cancellation())?;
-    match subject(action) {
-        Operation::Stop | Operation::Demote => plan.goals.current_node(inputs, launcher),
-        Operation::Start | Operation::Promote | Operation::Monitor => plan.goals[launcher].node,
+/// The host of a guest node, for agents that keep their node attributes there.
+fn physical_host(schedule: &Schedule, action: &Action) -> Option<NodeIdx> {
+    let launcher = schedule.state.config.node_launcher(action.node?)?;
+    match action.work {
+        Work::Role(_) | Work::Notify(_) | Work::NotifyLoss { .. } if !action.step()?.phase.raises_role() => {
+            schedule.state.current_node(launcher)
+        }
+        Work::Role(_) | Work::Notify(_) | Work::Probe { .. } | Work::Recurring { .. } => {
+            schedule.placement.node(launcher)
+        }
         _ => None,
     }
 }

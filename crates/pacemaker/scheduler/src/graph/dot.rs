@@ -1,71 +1,53 @@
-//! The transition as a Graphviz diagram (GR7).
+//! The transition as a Graphviz diagram.
 
-use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::{Graph, names};
-use crate::ClusterState;
-use crate::actions::{ActionIdx, Actions, Marks};
+use super::{Action, ActionIdx, Work, names};
+use crate::Schedule;
+use crate::plan::Phase;
 
-/// What becomes of an action, which decides how it is drawn.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Fate {
-    Executed,
-    Blocked,
-    Unmanaged,
-    Unnecessary,
-}
-
-impl Fate {
-    fn of(plan: &Actions, graph: &Graph, id: ActionIdx) -> Fate {
-        match plan.table[id] {
-            _ if graph.contains(id) => Fate::Executed,
-            action if action.resource.is_some_and(|resource| !plan.goals[resource].managed) => {
-                Fate::Unmanaged
-            }
-            action if action.is_required() => Fate::Blocked,
-            _ => Fate::Unnecessary,
-        }
-    }
-}
-
-pub(crate) fn write(
-    state: &ClusterState,
-    plan: &Actions,
-    graph: &Graph,
-    all: bool,
-    numbered: bool,
-) -> String {
+pub(crate) fn write(schedule: &Schedule, all: bool, numbered: bool) -> String {
+    let Schedule { state, placement, plan, graph, .. } = schedule;
     let label = |id: ActionIdx| {
-        let number = if numbered { format!(" ({})", id.number()) } else { String::new() };
-        format!("\"{}{number}\"", names::label(state, &plan.table, id))
+        let number = if numbered { format!(" ({})", names::number(id)) } else { String::new() };
+        format!("\"{}{number}\"", schedule.label(id))
     };
-    let is_drawn = |id| all || matches!(Fate::of(plan, graph, id), Fate::Executed | Fate::Blocked);
+
     let mut text = String::from(" digraph \"g\" {\n");
-    // The style of each arrow, by its head and tail.
-    let mut arrows = BTreeMap::new();
-    for id in plan.table.ids().rev().filter(|id| is_drawn(*id)) {
-        let font = if plan.table[id].is_pseudo() { "orange" } else { "black" };
-        let (style, color, font) = match Fate::of(plan, graph, id) {
-            Fate::Executed => ("bold", "green", font),
-            Fate::Blocked => ("dashed", "red", font),
-            Fate::Unmanaged => ("dashed", "red", "purple"),
-            Fate::Unnecessary => ("dashed", "blue", font),
+    for (id, action) in graph.actions.enumerate() {
+        let font = if action.is_pseudo { "orange" } else { "black" };
+        let _ = writeln!(text, "{} [ style=bold color=\"green\" fontcolor=\"{font}\"]", label(id));
+    }
+
+    // Steps without an action: red if they are obstructed, and blue if they are unnecessary.
+    for step in
+        placement.decision_order().iter().flat_map(|primitive| Phase::ALL.map(|phase| phase.of(*primitive)))
+    {
+        let is_wanted_start = step.phase == Phase::Start && placement.node(step.resource).is_some();
+        let colour = match (plan.cause(step), plan.obstacle(step)) {
+            (Some(_), Some(_)) => "red",
+            (None, Some(_)) if is_wanted_start => "red",
+            (None, None) if is_wanted_start && all => "blue",
+            _ => continue,
         };
-        let _ = writeln!(text, "{} [ style={style} color=\"{color}\" fontcolor=\"{font}\"]", label(id));
-        for (_, edge) in plan.edges.incoming(id) {
-            // In the graph, a `vacate` edge is either an input or void (GR2.2).
-            let is_void = edge.marks == Marks::VACATE && graph.contains(id);
-            if is_drawn(edge.first) && !is_void && (all || edge.marks != Marks::CAPACITY) {
-                arrows.insert((id, edge.first), "dashed");
-            }
+        let node = if step.phase.raises_role() {
+            placement.node(step.resource)
+        } else {
+            state.current_node(step.resource)
+        };
+        let action =
+            Action { work: Work::Role(step.phase), resource: Some(step.resource), node, is_pseudo: false };
+        let _ = writeln!(
+            text,
+            "\"{}\" [ style=dashed color=\"{colour}\" fontcolor=\"black\"]",
+            names::label(state, &action)
+        );
+    }
+
+    for then in graph.actions.indices() {
+        for &first in graph.inputs(then) {
+            let _ = writeln!(text, "{} -> {} [ style = bold]", label(first), label(then));
         }
-    }
-    for synapse in graph.synapses() {
-        arrows.extend(synapse.inputs.iter().map(|input| ((synapse.action, *input), "bold")));
-    }
-    for ((then, first), style) in arrows.into_iter().rev() {
-        let _ = writeln!(text, "{} -> {} [ style = {style}]", label(first), label(then));
     }
     text + "}\n"
 }

@@ -1,21 +1,19 @@
-//! The state of one resource on one node, as a fold over the evidence of its history (H4.5, H4.6, F4.1).
+//! The state of one resource on one node, as a fold over the evidence of its history.
 
 use base::{OcfExit, Task};
 
 use super::Failure;
-use super::evidence::{Evidence, Finding, Presence};
+use super::evidence::{Effect, Evidence, Finding};
 use super::report::Report;
 use crate::config::Policy;
-use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
+use crate::{ClusterState, ResourceIdx, Role};
 
 /// What the history up to some record shows.
 pub(super) struct Entry<'a> {
-    pub resource: ResourceIdx,
-    pub node: NodeIdx,
     pub role: Role,
     /// The most severe policy among the failures that are not yet overcome, and the failure that has it.
     pub recovery: Option<(Policy, Failure)>,
-    /// The role that the resource is restricted to, or `Unknown`. It begins with what other nodes have shown.
+    /// The role that the resource is restricted to, or `Unknown`.
     pub next_role: Role,
     /// The operations, other than probes, that have no result yet.
     pub in_progress: Vec<Report<'a>>,
@@ -24,34 +22,27 @@ pub(super) struct Entry<'a> {
 }
 
 impl<'a> Entry<'a> {
-    pub fn new(state: &ClusterState, resource: ResourceIdx, node: NodeIdx) -> Entry<'a> {
+    pub fn new(state: &ClusterState, resource: ResourceIdx) -> Entry<'a> {
         Entry {
-            resource,
-            node,
             role: Role::Unknown,
             recovery: None,
-            next_role: state.resource_state(resource).next_role,
+            next_role: Role::Unknown,
             in_progress: Vec::new(),
             latest_failure: None,
             has_reconnect_interval: state.resource(resource).reconnect_interval_ms > 0,
         }
     }
 
-    /// The state after a probe that found nothing, without the cost of examining it.
-    pub fn absent(self) -> Entry<'a> {
-        Entry { role: Role::Stopped, ..self.recovered() }
-    }
-
     /// The state after one more record.
     pub fn after(self, evidence: Evidence<'a>) -> Entry<'a> {
-        let Evidence { report, finding, presence } = evidence;
+        let Evidence { report, finding, effect } = evidence;
         if finding == Finding::InProgress && self.has_result_of(&report) {
             return self;
         }
-        let role = match presence {
-            Presence::In(role) => role,
-            Presence::Active(lowest) if self.role < Role::Started => lowest,
-            Presence::Active(_) | Presence::Unchanged => self.role,
+        let role = match effect {
+            Effect::In(role) => role,
+            Effect::Active(lowest) if self.role < Role::Started => lowest,
+            Effect::Active(_) | Effect::Unchanged => self.role,
         };
         let mut next = if self.is_overcome_by(&report, finding) { self.recovered() } else { self };
         next.role = role;
@@ -60,6 +51,11 @@ impl<'a> Entry<'a> {
             Finding::InProgress if !report.is_probe() => next.in_progress.push(report),
             Finding::Failed(policy) => {
                 next.next_role = next.restriction(&report.task, policy);
+                next.in_progress.retain(|pending| {
+                    pending.task != report.task
+                        || pending.interval_ms != report.interval_ms
+                        || pending.record.changed_s() >= report.record.changed_s()
+                });
                 next.latest_failure = Some(report);
             }
             _ => {}

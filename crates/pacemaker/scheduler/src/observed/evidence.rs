@@ -1,4 +1,4 @@
-//! What a record proves about its resource, whatever came before it (H4.3 to H4.5, F2.3, F4.2). This module only reads the state.
+//! What a record proves about its resource, whatever came before it. This module only reads the state.
 
 use base::{OcfExit, OpStatus, Task};
 
@@ -35,7 +35,7 @@ impl Finding {
         let is_unusable = report.is_probe()
             && report.record.is_unusable_probe()
             && !state.config.is_in_bundle(report.resource);
-        let is_acceptable = report.is_acceptable(state.resource_state(report.resource).managed);
+        let is_acceptable = report.is_acceptable(state.resource(report.resource).initial.managed);
         let is_forgiven = has_expired && is_forgivable(state, report);
         match (is_unusable, is_acceptable, is_forgiven) {
             (true, _, false) => Finding::Unusable,
@@ -63,7 +63,7 @@ pub(super) fn is_forgivable(state: &ClusterState, report: &Report<'_>) -> bool {
 
 /// What a record shows about the role on its node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Presence {
+pub(super) enum Effect {
     Unchanged,
     /// The resource is or may be running, in the role that it had, or else in this one.
     Active(Role),
@@ -74,31 +74,23 @@ pub(super) enum Presence {
 pub(super) struct Evidence<'a> {
     pub report: Report<'a>,
     pub finding: Finding,
-    pub presence: Presence,
+    pub effect: Effect,
 }
 
 impl<'a> Evidence<'a> {
-    /// `migrated_role` is what the other node of a migration implies for this one.
-    pub fn new(
-        state: &ClusterState,
-        report: Report<'a>,
-        finding: Finding,
-        has_expired: bool,
-        migrated_role: Option<Role>,
-    ) -> Self {
+    pub fn new(state: &ClusterState, report: Report<'a>, finding: Finding, has_expired: bool) -> Self {
         let lowest =
             if state.config.can_be_promoted(report.resource) { Role::Unpromoted } else { Role::Started };
-        let presence =
-            migrated_role.map_or_else(|| presence(&report, finding, has_expired, lowest), Presence::In);
-        Evidence { report, finding, presence }
+        let effect = effect(&report, finding, has_expired, lowest);
+        Evidence { report, finding, effect }
     }
 }
 
 /// A role counts as taken once it is attempted, and as left only on proof. Erring the other way could run a resource twice.
 /// `lowest` is the role of an instance that merely runs.
-fn presence(report: &Report<'_>, finding: Finding, has_expired: bool, lowest: Role) -> Presence {
+fn effect(report: &Report<'_>, finding: Finding, has_expired: bool, lowest: Role) -> Effect {
+    use Effect::{Active, In, Unchanged};
     use Finding::{Absent, Excused, Expired, Failed, InProgress, Succeeded, Unusable, Unverified};
-    use Presence::{Active, In, Unchanged};
 
     let claims_promotion =
         matches!(report.answer(), Some(OcfExit::RUNNING_PROMOTED | OcfExit::FAILED_PROMOTED));
@@ -122,7 +114,8 @@ fn presence(report: &Report<'_>, finding: Finding, has_expired: bool, lowest: Ro
         // The operation implies no role, so the agent's answer decides.
         _ if claims_promotion && (!has_expired || report.is_expected()) => In(Role::Promoted),
         (_, Failed(_)) if report.is_probe() && report.exit == OcfExit::NOT_INSTALLED => In(Role::Stopped),
-        (Task::MigrateTo, Succeeded | Excused(_)) => Unchanged,
+
+        (Task::MigrateTo, Succeeded | Excused(_)) if report.record.migration_target().is_none() => Unchanged,
         _ => Active(lowest),
     }
 }

@@ -1,4 +1,4 @@
-//! Whether a record has expired, and whether it clears its resource's failures (F2). This module only reads the state.
+//! Whether a record has expired, and whether it clears its resource's failures. This module only reads the state.
 
 use base::{OcfExit, OpStatus, Score, Task};
 use cib_model::text::ms_to_s;
@@ -11,9 +11,9 @@ use crate::{ClusterState, NodeIdx, ResourceIdx};
 pub(super) struct Expiry {
     pub has_expired: bool,
     pub clearing: Clearing,
-    /// The failure blocks the resource, and must not expire without an administrator (F1.4).
+    /// The failure blocks the resource, and must not expire without an administrator.
     pub cancels_timeout: bool,
-    /// When the failure will expire, so that the scheduler has to run again (F2.5).
+    /// When the failure will expire, so that the scheduler has to run again.
     pub recheck_s: Option<i64>,
 }
 
@@ -40,7 +40,7 @@ enum Counter {
     Lapsed,
 }
 
-/// The facts of F2.1.
+/// How a record and its fail count relate to the `failure-timeout`.
 #[derive(Clone, Copy)]
 struct Timing {
     age: Age,
@@ -65,9 +65,7 @@ impl Timing {
             age: if is_due && !awaits_fencing { Age::Old } else { Age::Recent },
             counter: match (total, effective) {
                 (Score::ZERO, _) => Counter::Empty,
-                _ if total > Score::ZERO && fail_counts::blocks(state, report.resource, report.record) => {
-                    Counter::Frozen
-                }
+                _ if fail_counts::blocks(state, report.resource, report.record) => Counter::Frozen,
                 (_, Score::ZERO) => Counter::Lapsed,
                 _ => Counter::Running,
             },
@@ -77,12 +75,12 @@ impl Timing {
 }
 
 impl Expiry {
-    /// A record expires only with its fail count, so a newer failure keeps older ones alive (F2.2).
-    pub fn of(state: &ClusterState, report: &Report<'_>) -> Expiry {
+    /// A record expires only with its fail count, so a newer failure keeps older ones alive.
+    pub fn of(state: &ClusterState, report: &Report<'_>, may_expire: bool) -> Expiry {
         if report.status == OpStatus::NotInstalled {
             return Expiry::default();
         }
-        let timing = Timing::of(state, report);
+        let timing = Timing::of(state, report).filter(|_| may_expire);
         let last_failure = report.record.is_last_failure().then_some(&report.task);
         let reconnects = state.resource(report.resource).reconnect_interval_ms > 0;
         let (is_obsolete, clearing) = match (timing.map(|timing| (timing.age, timing.counter)), last_failure)

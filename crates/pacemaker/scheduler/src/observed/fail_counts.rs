@@ -1,188 +1,135 @@
-//! Fail counts and the migration threshold (F1, F3).
-
-use std::collections::BTreeSet;
+//! Fail counts, and the bans that follow from `migration-threshold`.
 
 use base::Score;
 use cib_model::fast_hash::FastMap;
-use cib_model::status::{self, FailureAttribute, FailureValue, Record};
-use cib_model::text::{Str, clone_strip, ms_to_s, op_key, parse_int};
+use cib_model::status::{FailureAttribute, FailureValue, Record};
+use cib_model::text::{Str, clone_strip, ms_to_s, parse_int};
 
-use super::{Demand, ReachedThreshold};
-use crate::config::{Attributes, Options};
+use super::{Ban, BanReason};
+use crate::config::{Attributes, Policy};
+use crate::ids::IndexVec;
 use crate::{ClusterState, NodeIdx, ResourceIdx};
 
-/// The failure attributes of one node, by resource name without an instance number.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct FailCounts(FastMap<Str, Vec<Term>>);
-
-/// What one attribute contributes.
-#[derive(Debug, Clone)]
-struct Term {
-    resource: Str,
-    count: Score,
-    time_s: i64,
-}
-
-impl FailCounts {
-    pub(super) fn read(attributes: &Attributes, options: &Options) -> FailCounts {
-        let mut all = FailCounts::default();
-        for (name, value) in attributes {
-            let Some(FailureAttribute { holds, resource, operation: Some(_) }) =
-                FailureAttribute::parse(name)
-            else {
-                continue;
-            };
-            let (count, time_s) = match holds {
-                FailureValue::Count => (options.score(value).unwrap_or_default(), 0),
-                FailureValue::Time => (Score::ZERO, parse_int(value).unwrap_or(0)),
-            };
-            all.0.entry(clone_strip(resource).into()).or_default().push(Term {
-                resource: resource.into(),
-                count,
-                time_s,
-            });
-        }
-        all
-    }
-}
-
-/// The failures of a primitive on a node.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default)]
 pub struct FailCount {
     pub total: Score,
-    /// 0 once the failure timeout has passed (F1.3).
+    /// 0 once the `failure-timeout` has passed.
     pub effective: Score,
-    /// 0 if there is none.
+    /// 0 if it is not known.
     pub last_failure_s: i64,
+}
+
+/// The failure attributes of one node, by the resource's name without an instance number.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Counters(FastMap<Str, Vec<Counter>>);
+
+#[derive(Debug, Clone)]
+struct Counter {
+    resource: Str,
+    holds: FailureValue,
+    value: Str,
+}
+
+impl Counters {
+    pub fn of(attributes: &Attributes) -> Counters {
+        let mut counters = Counters::default();
+        for (name, value) in attributes {
+            if let Some(FailureAttribute { holds, resource, operation: Some(_) }) =
+                FailureAttribute::parse(name)
+            {
+                let counter = Counter { resource: resource.into(), holds, value: value.clone() };
+                counters.0.entry(clone_strip(resource).into()).or_default().push(counter);
+            }
+        }
+        counters
+    }
 }
 
 impl FailCount {
     pub(crate) fn of(state: &ClusterState, primitive: ResourceIdx, node: NodeIdx) -> FailCount {
-        let (mut count, all) = (FailCount::default(), &state.node_state(node).fail_counts.0);
-        if all.is_empty() {
+        let resource = state.resource(primitive);
+        let mut count = FailCount::default();
+        let Some(counters) = state.node_state(node).counters.0.get(clone_strip(&resource.id)) else {
             return count;
-        }
-        let name = state.history_name(primitive);
-        for term in all.get(clone_strip(name)).into_iter().flatten() {
-            if term.resource == *name || !state.resource(primitive).is_unique {
-                count.total += term.count;
-                count.last_failure_s = count.last_failure_s.max(term.time_s);
+        };
+        for counter in
+            counters.iter().filter(|counter| !resource.is_unique || counter.resource == resource.id)
+        {
+            match counter.holds {
+                FailureValue::Count => count.total += counter.value.parse().unwrap_or_default(),
+                FailureValue::Time => {
+                    count.last_failure_s = count.last_failure_s.max(parse_int(&counter.value).unwrap_or(0))
+                }
             }
         }
-        if count.total <= Score::ZERO {
-            count.last_failure_s = 0;
-        }
+
         let timeout_s = i64::from(ms_to_s(state.resource_state(primitive).failure_timeout_ms));
-        let has_expired = timeout_s > 0
-            && count.last_failure_s > 0
-            && state.config.settings.now_s > count.last_failure_s.saturating_add(timeout_s);
-        if !has_expired {
+        let can_expire = timeout_s > 0 && count.last_failure_s > 0 && count.total > Score::ZERO;
+        if !can_expire || state.config.settings.now_s <= count.last_failure_s.saturating_add(timeout_s) {
             count.effective = count.total;
         }
         count
     }
 }
 
-/// Returns the fail count, after cancelling the failure timeout if one of the records is a failure that blocks (F1.4).
-fn consult<'a>(
-    state: &mut ClusterState,
-    primitive: ResourceIdx,
-    node: NodeIdx,
-    mut records: impl Iterator<Item = Record<'a>>,
-) -> FailCount {
-    if state.resource_state(primitive).failure_timeout_ms > 0
-        && state.fail_count(primitive, node).total > Score::ZERO
-        && records.any(|record| blocks(state, primitive, record))
-    {
-        cancel_timeout(state, primitive);
-    }
-    state.fail_count(primitive, node)
-}
-
-pub(super) fn cancel_timeout(state: &mut ClusterState, primitive: ResourceIdx) {
-    state.observed.resources[primitive].failure_timeout_ms = 0;
-    let id = &state.config.resources[primitive].id;
-    state
-        .observed
-        .messages
-        .warning(format!("Ignoring failure timeout for {id} because it conflicts with on-fail=block"));
-}
-
-/// Whether the record is a failure that blocks and never expires. That of a numbered instance expires, as in Pacemaker (F1.4).
+/// Whether the record is the failure of an operation with `on-fail=block`.
 pub(super) fn blocks(state: &ClusterState, primitive: ResourceIdx, record: Record<'_>) -> bool {
-    let resource = state.resource(primitive);
-    let has_instance_number = record.id().is_some_and(|id| id.contains(':'));
-    resource.operations().iter().any(|op| {
-        op.attributes.get("on-fail") == Some("block")
-            && record.task().as_ref() == Some(&op.task)
-            && record.interval_ms() == op.interval_ms
-            && ((record.is_last_failure() && !has_instance_number)
-                || (record.id() == Some(&op_key(resource.configured_id(), &op.task, op.interval_ms))
-                    && record.exit() != record.expected_exit()))
-    })
+    let definition = &state.resource(primitive).definition;
+    let operation = record.task().and_then(|task| definition.operation(&task, record.interval_ms()));
+    let policy = operation.and_then(|operation| operation.attributes.get("on-fail")).and_then(Policy::parse);
+    policy == Some(Policy::Block) && record.exit() != record.expected_exit()
 }
 
-/// Finds where resources have failed too often to be tried again (F3.1).
-pub(super) fn reached_thresholds(state: &mut ClusterState, cib: &xml::Document) -> Vec<ReachedThreshold> {
-    let mut cleared = BTreeSet::new();
-    for demand in &state.observed.demands {
-        if let Demand::ClearFailures { resource, node, .. } = demand {
-            cleared.insert((*resource, *node));
-        }
+/// Bans each primitive from the nodes where it has failed too often, so that it does not restart there for ever.
+pub(super) fn apply_thresholds(state: &mut ClusterState) {
+    state.observed.obsolete_failures.sort_unstable();
+    state.observed.obsolete_failures.dedup();
+    let representative = |primitive| state.resource_state(primitive).representative;
+    let mut cleared: Vec<_> = state
+        .observed
+        .obsolete_failures
+        .iter()
+        .map(|(primitive, node)| (representative(*primitive), *node))
+        .collect();
+    cleared.sort_unstable();
+    // Anonymous instances share their fail count, so it is ignored only if all of them ignore a failure.
+    let mut is_counted = IndexVec::filled(false, state.observed.resources.len());
+    for own in state.observed.resources.iter().filter(|own| !own.failure_ignored) {
+        is_counted[own.representative] = true;
     }
-    let mut reached = Vec::new();
-    for (resource, node) in candidates(state) {
-        let threshold = state.resource(resource).migration_threshold;
-        if threshold == Score::ZERO || state.resource_state(resource).failure_ignored {
+
+    let nodes: Vec<_> =
+        state.config.nodes.indices().filter(|node| !state.node_state(*node).counters.0.is_empty()).collect();
+    let mut bans = Vec::new();
+    for (primitive, resource) in state.config.resources.enumerate() {
+        if !resource.is_primitive()
+            || (representative(primitive) != primitive && !resource.is_unique)
+            || resource.migration_threshold == Score::ZERO
+        {
             continue;
         }
-        let node_state =
-            state.node_state(node).element.map(|element| status::NodeState::new(cib.element(element)));
-        let mut counted = vec![resource];
-        if !state.config.is_in_bundle(resource) {
-            counted.extend(&state.resource(resource).launched);
-        }
-        let mut fail_count = Score::ZERO;
-        for primitive in counted {
-            let id = state.resource(primitive).configured_id().clone();
-            let records = node_state
-                .into_iter()
-                .filter_map(|node| node.history(&id))
-                .flat_map(|history| history.records());
-            fail_count += consult(state, primitive, node, records).effective;
-        }
-        if fail_count >= threshold {
-            reached.push(ReachedThreshold {
-                resource,
-                node,
-                fail_count,
-                is_cleared: cleared.contains(&(resource, node)),
-            });
+        // A launcher restarts for the failures of what it launches. A bundle's connection can fail on another node than its container's.
+        let launched = if state.config.is_in_bundle(primitive) { &[][..] } else { &resource.launched };
+        for &node in &nodes {
+            let count = launched
+                .iter()
+                .chain([&primitive])
+                .fold(Score::ZERO, |sum, part| sum + state.fail_count(*part, node).effective);
+            if count >= resource.migration_threshold
+                && cleared.binary_search(&(representative(primitive), node)).is_err()
+                && is_counted[representative(primitive)]
+            {
+                bans.push(Ban {
+                    resource: state.config.ban_target(primitive),
+                    node: Some(node),
+                    reason: BanReason::Threshold(primitive),
+                });
+            }
         }
     }
-    reached
-}
 
-/// The primitives for which a node has failure attributes, and their launchers, in node order.
-fn candidates(state: &ClusterState) -> Vec<(ResourceIdx, NodeIdx)> {
-    let names = state.observed.nodes.iter().flat_map(|node| node.fail_counts.0.keys());
-    let mut by_name: FastMap<&str, Vec<ResourceIdx>> =
-        names.map(|name| (name.as_str(), Vec::new())).collect();
-    if by_name.is_empty() {
-        return Vec::new();
-    }
-    for (index, resource) in state.config.resources.enumerate() {
-        if let Some(named) = by_name.get_mut(clone_strip(state.history_name(index))) {
-            named.extend(
-                std::iter::once(index).chain(resource.launcher).filter(|r| state.resource(*r).is_primitive()),
-            );
-        }
-    }
-    let mut candidates = Vec::new();
-    for &node in &state.config.node_order {
-        let names = state.node_state(node).fail_counts.0.keys();
-        let here: BTreeSet<_> = names.flat_map(|name| &by_name[name.as_str()]).collect();
-        candidates.extend(here.into_iter().map(|resource| (*resource, node)));
-    }
-    candidates
+    // Of the members of a cloned group, the one that has failed on the most nodes becomes the reason.
+    let mut by_primitive: Vec<_> = bans.chunk_by(|one, other| one.reason == other.reason).collect();
+    by_primitive.sort_by_key(|bans| std::cmp::Reverse(bans.len()));
+    state.observed.bans.extend(by_primitive.concat());
 }

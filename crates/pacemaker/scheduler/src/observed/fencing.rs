@@ -1,152 +1,173 @@
-//! Which nodes can be fenced, and what it means that one is to be (N5).
+//! Why a node cannot be trusted, and whether it can be fenced.
 
-use super::{Demand, FenceReason, resources};
-use crate::config::{NodeKind, QuorumPolicy};
-use crate::{ClusterState, NodeIdx, ResourceIdx};
+use std::fmt;
 
-/// Guests can be nested, and a damaged history can nest them in a circle.
-const GUEST_LEVELS_MAX: usize = 8;
+use cib_model::text::Str;
 
-/// N5.1. `hosts_are_online` tells whether every node in a connection's score table is online.
-pub(crate) fn can_be_fenced(
+use crate::config::{Configuration, QuorumPolicy};
+use crate::{ClusterState, Level, NodeIdx, Topic};
+
+/// The texts are part of the transition summary.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FenceReason {
+    /// The node has no state at all.
+    Unaccounted,
+    NeverSeen,
+    Rejected,
+    PendingTooLong,
+    NoLongerMember,
+    ControllerLost,
+    InvalidState,
+    Requested,
+    NoQuorum,
+    TicketLost,
+    ResourceFailed(Str),
+    ResourceStranded(Str),
+    /// As `ResourceStranded`, but a new connection to the remote node makes the fencing unnecessary.
+    Disconnected(Str),
+    ConnectionFailed,
+    Unreachable,
+    GuestFailed,
+    NotUnfenced,
+    DeviceChanged,
+}
+
+impl fmt::Display for FenceReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Unaccounted => "node is unclean",
+            Self::NeverSeen => "peer has not been seen by the cluster",
+            Self::Rejected => "peer failed Pacemaker membership criteria",
+            Self::PendingTooLong => "peer pending timed out on joining the process group",
+            Self::NoLongerMember => "peer is no longer part of the cluster",
+            Self::ControllerLost => "peer process is no longer available",
+            Self::InvalidState => "peer has an invalid join state",
+            Self::Requested => "fencing was requested",
+            Self::NoQuorum => "cluster does not have quorum",
+            Self::TicketLost => "deadman ticket was lost",
+            Self::ResourceFailed(id) => return write!(f, "{id} failed there"),
+            Self::ResourceStranded(id) | Self::Disconnected(id) => {
+                return write!(f, "{id} is thought to be active there");
+            }
+            Self::ConnectionFailed => "remote connection is unrecoverable",
+            Self::Unreachable => "resources are active but connection is unrecoverable",
+            Self::GuestFailed => "guest is unclean",
+            Self::NotUnfenced => "node has not been unfenced",
+            Self::DeviceChanged => "Device parameters changed",
+        })
+    }
+}
+
+impl FenceReason {
+    /// Whether a new connection could clear the node.
+    fn is_provisional(&self) -> bool {
+        matches!(self, FenceReason::Disconnected(_))
+    }
+}
+
+/// Everything that speaks against a node, in the order in which it was found.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Suspicions(Vec<FenceReason>);
+
+impl Suspicions {
+    pub fn add(&mut self, reason: FenceReason) {
+        self.0.push(reason);
+    }
+
+    pub(super) fn decisive(&self) -> Option<&FenceReason> {
+        self.0.iter().find(|reason| !reason.is_provisional()).or(self.0.last())
+    }
+}
+
+/// Brings the state of these nodes up to date with their suspicions. A guest is fenced by recovering its launcher.
+pub(crate) fn judge(state: &mut ClusterState, nodes: impl IntoIterator<Item = NodeIdx>) {
+    for node in nodes {
+        let own = &mut state.observed.nodes[node];
+        let launcher =
+            state.config.node_launcher(node).map(|launcher| &mut state.observed.resources[launcher]);
+        match (own.suspicions.decisive().cloned(), launcher) {
+            (reason, None) => {
+                own.unclean = reason.is_some();
+                own.fence_reason = reason;
+            }
+            (Some(_), Some(launcher)) if launcher.managed => {
+                launcher.require_recovery();
+                own.fence_reason = Some(FenceReason::GuestFailed);
+            }
+            _ => {}
+        }
+
+        // A lost ticket makes a node unclean after the copies have been counted.
+        for &primitive in &state.observed.nodes[node].active {
+            if state.resource_state(primitive).is_duplicated {
+                state.observed.resources[primitive].is_duplicated =
+                    super::resources::has_surplus_copy(state, primitive);
+            }
+        }
+    }
+}
+
+/// Adds a message for each node that is unclean for one of the selected reasons.
+pub(crate) fn announce(state: &mut ClusterState, is_selected: impl Fn(&FenceReason) -> bool) {
+    for node in state.config.node_order.clone() {
+        let own = state.node_state(node);
+        let Some(reason) = own.fence_reason.as_ref().filter(|reason| own.unclean && is_selected(reason))
+        else {
+            continue;
+        };
+        let kind = if state.node(node).is_cluster_node() { "Cluster" } else { "Remote" };
+        let fate = if is_possible(state, node) { "will be fenced" } else { "is unclean" };
+        let text = format!("{kind} node {} {fate}: {reason}", state.node_name(node));
+        state.observed.messages.situation(text);
+    }
+}
+
+/// Reports a configuration in which no recovery would be safe.
+pub(super) fn check_devices(config: &mut Configuration) {
+    if config.options.fencing_enabled && !config.has_fence_device {
+        config.messages.push(Level::Error, Topic::NoFenceDevices, NO_FENCE_DEVICES);
+    }
+}
+
+const NO_FENCE_DEVICES: &str = "Resource start-up disabled since no fencing resources have been defined. \
+    Create a fence device, or run 'relevo protect' to choose one. Set fencing-enabled=false only if a resource can safely \
+    run on two nodes at once.";
+
+/// Whether this partition acts for the whole cluster.
+pub(crate) fn has_authority(state: &ClusterState) -> bool {
+    state.config.options.has_quorum || state.config.options.no_quorum_policy == QuorumPolicy::Ignore
+}
+
+/// A partition without quorum may fence only its own nodes. The others may belong to the partition that provides the services.
+pub(crate) fn is_possible(state: &ClusterState, node: NodeIdx) -> bool {
+    is_possible_among(state, node, |_| true)
+}
+
+/// As [`is_possible`], for a caller that knows which cluster nodes may run the connection of a remote node.
+pub(crate) fn is_possible_among(
     state: &ClusterState,
     node: NodeIdx,
-    is_online: &dyn Fn(NodeIdx) -> bool,
-    hosts_are_online: &dyn Fn(ResourceIdx) -> bool,
+    may_connect: impl Fn(NodeIdx) -> bool,
 ) -> bool {
-    let (config, options) = (&state.config, &state.config.options);
-    let by_device = |node: NodeIdx| {
-        if !options.fencing_enabled || !config.has_fence_device {
-            false
-        } else if options.has_quorum || options.no_quorum_policy == QuorumPolicy::Ignore {
-            true
-        } else {
-            is_online(node)
-                && (options.fence_remote_without_quorum
-                    || config.nodes[node].connection.is_none_or(hosts_are_online))
-        }
-    };
-    let mut level = vec![node];
-    for _ in 0..=GUEST_LEVELS_MAX {
-        let mut offline_hosts = Vec::new();
-        for node in level {
-            match config.node_launcher(node) {
-                Some(launcher) => offline_hosts.extend(
-                    state.resource_state(launcher).active_on.iter().filter(|host| !is_online(**host)),
-                ),
-                None if by_device(node) => {}
-                None => return false,
-            }
-        }
-        if offline_hosts.is_empty() {
-            return true;
-        }
-        offline_hosts.sort_unstable();
-        offline_hosts.dedup();
-        level = offline_hosts;
-    }
-    false
-}
-
-/// N5.1 before any constraint is read, when a connection has its initial score table (S2).
-pub(crate) fn can_be_fenced_as_observed(state: &ClusterState, node: NodeIdx) -> bool {
+    let options = &state.config.options;
+    let has_means = options.fencing_enabled && state.config.has_fence_device;
+    let has_authority = has_authority(state);
     let is_online = |node| state.node_state(node).online;
-    can_be_fenced(state, node, &is_online, &|_| {
-        !state.config.options.symmetric
-            || state.config.nodes.enumerate().all(|(index, host)| host.replica.is_some() || is_online(index))
-    })
-}
 
-/// Whether a request for fencing leaves the node unclean. A guest is recovered through a resource instead, even if its
-/// launcher has been removed (N5.2).
-pub(super) fn becomes_unclean(state: &ClusterState, node: NodeIdx) -> bool {
-    let connection = state.node(node).connection.map(|connection| state.resource(connection));
-    !state.node(node).is_guest()
-        && !connection.is_some_and(|connection| {
-            connection.is_orphan && connection.definition.attributes.contains("container")
-        })
-}
-
-/// The facts that decide the effect of a request for fencing. Each stage has its own revision of them.
-pub(crate) struct Standing<'a> {
-    pub unclean: bool,
-    pub needs_reset: bool,
-    pub can_be_fenced: &'a dyn Fn() -> bool,
-    pub is_managed: &'a dyn Fn(ResourceIdx) -> bool,
-    pub has_failed: &'a dyn Fn(ResourceIdx) -> bool,
-}
-
-/// What a request for fencing changes (N5.2, FN1.1, FN1.2).
-#[derive(Default)]
-pub(crate) struct Effect {
-    /// The node is unclean, and its fencing action is given the reason.
-    pub unclean: bool,
-    pub needs_reset: bool,
-    /// This resource has failed and must stop.
-    pub fails: Option<ResourceIdx>,
-    pub warning: Option<String>,
-}
-
-impl Effect {
-    pub fn of(state: &ClusterState, node: NodeIdx, standing: &Standing<'_>, reason: &FenceReason) -> Effect {
-        let (name, connection) = (state.node_name(node), state.node(node).connection);
-        let warning = |label: &str| {
-            let outlook = if (standing.can_be_fenced)() { "will be fenced" } else { "is unclean" };
-            format!("{label} node {name} {outlook}: {reason}")
-        };
-        let none = Effect::default();
-        match (state.node(node).kind, state.config.node_launcher(node)) {
-            (NodeKind::Cluster, _) if !standing.unclean => {
-                Effect { unclean: true, warning: Some(warning("Cluster")), ..none }
-            }
-            (NodeKind::Remote, _) if !becomes_unclean(state, node) => Effect { fails: connection, ..none },
-            (NodeKind::Remote, _) => {
-                let needs_reset = connection.is_none_or(standing.is_managed) && !standing.needs_reset;
-                Effect { unclean: true, needs_reset, warning: needs_reset.then(|| warning("Remote")), ..none }
-            }
-            (NodeKind::Guest, Some(launcher))
-                if (standing.is_managed)(launcher) && !(standing.has_failed)(launcher) =>
-            {
-                let id = &state.resource(launcher).id;
-                let text = format!(
-                    "Guest node {name} will be fenced (by recovering its guest resource {id}): {reason}"
-                );
-                Effect { needs_reset: true, fails: Some(launcher), warning: Some(text), ..none }
-            }
-            _ => none,
-        }
-    }
-}
-
-/// Makes a node one that is to be fenced.
-pub(super) fn request(state: &mut ClusterState, node: NodeIdx, reason: FenceReason) {
-    let standing = Standing {
-        unclean: state.node_state(node).unclean,
-        needs_reset: state.node_state(node).needs_reset,
-        can_be_fenced: &|| state.can_be_fenced(node),
-        is_managed: &|resource| state.resource_state(resource).managed,
-        has_failed: &|resource| state.resource_state(resource).failed,
-    };
-    let effect = Effect::of(state, node, &standing, &reason);
-    if let Some(warning) = effect.warning {
-        state.observed.messages.situation(warning);
-    }
-    if let Some(resource) = effect.fails {
-        resources::fail(state, resource);
-    }
-    let target = &mut state.observed.nodes[node];
-    target.unclean |= effect.unclean;
-    target.needs_reset |= effect.needs_reset;
-    if (effect.unclean || effect.needs_reset) && target.fence_reason.is_none() {
-        target.fence_reason = Some(reason.clone());
-        if effect.unclean {
-            let can_be_fenced = state.can_be_fenced(node);
-            state.observed.demands.push(Demand::Fence {
-                node,
-                reason,
-                resource_count: state.config.resources.len(),
-                can_be_fenced,
+    if let Some(launcher) = state.config.node_launcher(node) {
+        return (has_means && has_authority)
+            || state.resource_state(launcher).active_on.iter().all(|host| {
+                is_online(*host) || !(state.node(*host).is_cluster_node() || state.node_state(*host).unclean)
             });
-        }
     }
+
+    // A remote node that appears to be online may be connected to another partition by now.
+    let mut hosts =
+        state.config.nodes.indices().filter(|host| state.node(*host).is_cluster_node() && may_connect(*host));
+    let is_ours = if state.node(node).is_cluster_node() {
+        is_online(node)
+    } else {
+        options.fence_remote_without_quorum || hosts.all(is_online)
+    };
+    has_means && (has_authority || is_ours)
 }

@@ -1,142 +1,159 @@
-//! What the records of a live migration show (H5).
+//! Classifies a live migration from the histories of its two nodes.
+//!
+//! Its records outlive it, and a cleanup can erase either history. A record therefore counts only until a later result on the node
+//! in question, and a node without a history is left to its probe.
 
 use base::{OcfExit, OpStatus, Task};
-use cib_model::status::{self, Record, ResourceHistory};
+use cib_model::status::{Activity, Record, ResourceHistory};
 
-use super::evidence::Finding;
-use super::records::compare_age;
-use super::report::Report;
-use super::{Migration, resources};
-use crate::{ClusterState, NodeIdx, Role};
+use super::chronology::{is_later, oldest_first};
+use super::{Presence, Reports};
+use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 
-/// The other node of a migration, in the terms of H5.1.
-struct Peer<'a> {
-    /// The node, if it is online.
-    online: Option<NodeIdx>,
-    counterpart: Option<Record<'a>>,
-    is_unknown: bool,
-    has_newer_state: bool,
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Migration {
+    pub source: NodeIdx,
+    pub target: NodeIdx,
 }
 
-impl<'a> Peer<'a> {
-    /// Returns `None` if the record does not name its own node and another one. Only a counterpart that `counts` is considered.
-    fn of(state: &mut ClusterState, report: &Report<'a>, counts: fn(Record<'_>) -> bool) -> Option<Peer<'a>> {
-        let is_source = report.task == Task::MigrateTo;
-        let sides = |record: Record<'a>| {
-            let (source, target) = (record.migration_source(), record.migration_target());
-            if is_source { (source, target) } else { (target, source) }
-        };
-        let id = report.record.id()?;
-        let (Some(own_name), Some(name)) = sides(report.record) else {
-            state.observed.messages.error(format!(
-                "Ignoring resource history entry {id} without migrate_source and migrate_target"
-            ));
-            return None;
-        };
-        if !own_name.eq_ignore_ascii_case(state.node_name(report.node)) {
-            state
-                .observed
-                .messages
-                .error(format!("Ignoring resource history entry {id} that does not match its node"));
-            return None;
+enum Stage {
+    /// Each history tells the truth about its node.
+    Settled,
+    /// `migrate_from` can still complete it.
+    Halfway,
+    /// Only the stop on the source is missing.
+    Arrived,
+    /// It cannot complete. The resource must be recovered, also on the target if it may have reached it.
+    Broken { may_be_on_target: bool },
+}
+
+fn has_succeeded(record: Record<'_>) -> bool {
+    record.status() == Some(OpStatus::Done) && record.exit() == Some(OcfExit::OK)
+}
+
+/// The records that establish whether the resource is on the node, oldest first.
+fn landmarks(history: ResourceHistory<'_>) -> Vec<Record<'_>> {
+    let mut records = oldest_first(history);
+    records.retain(|record| match record.task() {
+        Some(Task::MigrateTo | Task::MigrateFrom | Task::Start | Task::Promote | Task::Demote) => true,
+        Some(Task::Stop) => !record.is_pending(),
+        _ => record.is_probe() && !record.is_pending(),
+    });
+    records
+}
+
+/// `is_final` says that nothing follows the departure on the source.
+fn stage(departure: Record<'_>, is_final: bool, on_target: &[Record<'_>]) -> Stage {
+    let newest = on_target.last().copied();
+    let is_untouched = newest.is_some_and(|record| {
+        is_later(departure, record) || (departure.changed_s().is_none() && record.is_probe())
+    });
+    let arrival = on_target.iter().copied().rfind(|record| {
+        record.task() == Some(Task::MigrateFrom) && record.migration_source() == departure.migration_source()
+    });
+    // An arrival that was undone before this departure belongs to an earlier migration.
+    let arrival = arrival.filter(|arrival| {
+        !newest.is_some_and(|record| is_later(departure, record))
+            || newest.and_then(Record::id) == arrival.id()
+    });
+    let is_overtaken = !is_untouched && newest.is_some_and(|record| is_later(record, departure));
+
+    // The target's own history denies the resource, but is too old to prove that.
+    let is_unaccounted = is_untouched && newest.and_then(Record::activity) == Some(Activity::Stopped);
+
+    match arrival {
+        None if !is_final && is_unaccounted => Stage::Broken { may_be_on_target: true },
+        _ if !is_final => Stage::Settled,
+        _ if !has_succeeded(departure) => {
+            Stage::Broken { may_be_on_target: newest.is_some() && !is_overtaken }
         }
-        let node = status::node_named(report.record.element().document(), name);
-        let history = node.and_then(|node| node.history(&state.resource(report.resource).id));
-        let records = || history.into_iter().flat_map(ResourceHistory::records);
-        let other_half = Some(if is_source { Task::MigrateFrom } else { Task::MigrateTo });
-        let counterpart = only(
-            records().filter(|record| record.task() == other_half && sides(*record).0 == Some(own_name)),
-        );
-        let counterpart = counterpart.filter(|record| counts(*record));
-        let reference = counterpart.unwrap_or(report.record);
-        let monitor = only(records().filter(|record| record.task() == Some(Task::Monitor)));
-        let was_found_stopped = monitor.is_some_and(|monitor| {
-            returned(monitor, OcfExit::NOT_RUNNING) && compare_age(monitor, reference).is_gt()
-        });
-        Some(Peer {
-            online: state.config.node_named(name).filter(|node| state.node_state(*node).online),
-            counterpart,
-            is_unknown: records().all(|record| matches!(record.exit(), None | Some(OcfExit::UNKNOWN))),
-            has_newer_state: was_found_stopped
-                || history.is_some_and(|history| has_moved_on(history, reference)),
-        })
+        Some(arrival) if has_succeeded(arrival) => Stage::Arrived,
+        Some(arrival) if arrival.is_pending() => Stage::Halfway,
+        None if !is_overtaken => Stage::Halfway,
+        _ => Stage::Broken {
+            may_be_on_target: !is_overtaken && newest.and_then(Record::id) == arrival.and_then(Record::id),
+        },
     }
 }
 
-fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
-    items.next().filter(|_| items.next().is_none())
-}
-
-fn returned(record: Record<'_>, exit: OcfExit) -> bool {
-    record.status() == Some(OpStatus::Done) && record.exit() == Some(exit)
-}
-
-fn has_moved_on(history: ResourceHistory<'_>, reference: Record<'_>) -> bool {
-    history.records().any(|record| {
-        matches!(record.task(), Some(Task::Start | Task::Stop | Task::MigrateTo | Task::MigrateFrom))
-            && compare_age(record, reference).is_gt()
-    })
-}
-
-/// The entry is found by the resource's ID, so it need not be the one that holds the record (H5.1).
-fn own_node_has_moved_on(state: &ClusterState, report: &Report<'_>) -> bool {
-    status::node_named(report.record.element().document(), state.node_name(report.node))
-        .and_then(|node| node.history(&state.resource(report.resource).id))
-        .is_some_and(|history| has_moved_on(history, report.record))
-}
-
-/// Compares one half of a migration with the other node's history. Returns the role on the record's node, if that shows one.
-pub(super) fn reconcile(state: &mut ClusterState, report: &Report<'_>, finding: Finding) -> Option<Role> {
-    match (&report.task, finding) {
-        (_, Finding::Excused(_)) if report.expected == Some(OcfExit::NOT_RUNNING) => None,
-        (Task::MigrateTo, Finding::Succeeded | Finding::Excused(_)) => after_success(state, report),
-        (Task::MigrateTo | Task::MigrateFrom, Finding::Failed(_)) => after_failure(state, report),
-        _ => None,
-    }
-}
-
-/// Applies a successful `migrate_to` (H5.2). Returns the role on the source, unless that is unchanged.
-fn after_success(state: &mut ClusterState, report: &Report<'_>) -> Option<Role> {
-    let Report { resource, node: source, .. } = *report;
-    let peer = Peer::of(state, report, |_| true)?;
-    let source_moved_on = own_node_has_moved_on(state, report);
-    if source_moved_on && (peer.counterpart.is_some() || peer.has_newer_state) {
-        return None;
-    }
-    let result = peer.counterpart.filter(|record| !record.is_pending());
-    match (result, peer.online.filter(|_| !peer.has_newer_state)) {
-        (Some(result), _) if returned(result, OcfExit::OK) => {
-            state.observed.resources[resource].dangling_sources.push(source);
-            return Some(Role::Stopped);
-        }
-        (Some(_), Some(target)) => resources::activate(state, resource, target, None),
-        // A probe of the target will tell.
-        (None, _) if peer.online.is_some() && peer.is_unknown => {}
-        (None, Some(target)) => {
-            resources::activate(state, resource, target, Some(Role::Started));
-            if state.node_state(source).online {
-                state.observed.resources[resource].partial_migration = Some(Migration { source, target });
+/// Corrects a primitive's presences by what each source of a migration implies for both nodes.
+pub(super) fn reconcile(state: &mut ClusterState, primitive: ResourceIdx, reports: &Reports<'_>) {
+    let cib = state.config.cib.clone();
+    for position in 0..state.resource_state(primitive).presences.len() {
+        let presence = &mut state.observed.resources[primitive].presences[position];
+        let source = presence.node;
+        let Some(history) = presence.migrations.take().map(|id| ResourceHistory::new(cib.element(id))) else {
+            continue;
+        };
+        let on_source = landmarks(history);
+        let Some(index) = on_source.iter().rposition(|record| record.task() == Some(Task::MigrateTo)) else {
+            continue;
+        };
+        let departure = on_source[index];
+        let Some(target) = departure
+            .migration_target()
+            .and_then(|name| state.config.node_named(name))
+            .filter(|target| *target != source)
+        else {
+            continue;
+        };
+        if departure.is_pending() {
+            // The result will never arrive, so the target may hold a part of the resource.
+            if state.node_state(source).suspicions.decisive().is_some() {
+                state.observed.resources[primitive].remnants.push(target);
             }
+            continue;
         }
-        (None, None) if source_moved_on => {}
-        (_, None) => {
-            resources::fail(state, resource);
-            state.observed.resources[resource].allow_migrate = false;
+
+        let on_target = reports.get(&target).and_then(|report| report.history(history.id()?)).map(landmarks);
+        let is_final = index + 1 == on_source.len();
+        let is_target_up = reports.contains_key(&target) && state.node_state(target).online;
+        let is_source_lost = !state.node_state(source).is_online_and_clean();
+        // What an anonymous clone has on the target is another instance.
+        let is_unique = state.resource(primitive).is_unique;
+        let is_target_known = is_unique && state.is_known(primitive, target);
+        let own = &mut state.observed.resources[primitive];
+        match stage(departure, is_final, &on_target.unwrap_or_default()) {
+            Stage::Settled => {}
+            Stage::Arrived => {
+                own.presences[position] = Presence::new(source, Role::Stopped);
+                own.remnants.push(source);
+                state.observed.nodes[source].active.retain(|other| *other != primitive);
+            }
+            Stage::Halfway if is_target_up && !is_target_known => {}
+            Stage::Halfway if is_target_up => {
+                own.partial_migration = Some(Migration { source, target });
+                presume_active(state, primitive, target);
+            }
+            Stage::Broken { may_be_on_target: true }
+                if is_target_up
+                    && is_unique
+                    && !has_succeeded(departure)
+                    && !own.presences.iter().any(Presence::is_active) =>
+            {
+                own.suspected_on = Some(target);
+                state.observed.nodes[target].active.push(primitive);
+            }
+            Stage::Broken { may_be_on_target: true } if is_target_up && is_unique => {
+                own.needs_stop = true;
+                presume_active(state, primitive, target);
+            }
+            Stage::Broken { .. } if is_source_lost && !has_succeeded(departure) => {}
+            Stage::Halfway | Stage::Broken { .. } if is_final => {
+                own.require_recovery();
+                own.presences[position].stands_for_migration = true;
+            }
+            Stage::Halfway | Stage::Broken { .. } => {}
         }
     }
-    Some(Role::Started)
 }
 
-/// Applies a failed `migrate_to` or `migrate_from` (H5.3, H5.4). Returns the role on its node, unless that is unchanged.
-fn after_failure(state: &mut ClusterState, report: &Report<'_>) -> Option<Role> {
-    let peer = Peer::of(state, report, |record| returned(record, OcfExit::OK))?;
-    let is_source = report.task == Task::MigrateTo;
-    if !peer.is_unknown && !peer.has_newer_state {
-        if let Some(other) = peer.online {
-            resources::activate(state, report.resource, other, is_source.then_some(Role::Started));
-        }
-    } else if is_source && !own_node_has_moved_on(state, report) {
-        state.observed.resources[report.resource].dangling_sources.push(report.node);
+fn presume_active(state: &mut ClusterState, primitive: ResourceIdx, node: NodeIdx) {
+    if state.activity(primitive).all(|presence| presence.node != node) {
+        state.observed.resources[primitive].presences.push(Presence::new(node, Role::Started));
+        state.observed.nodes[node].active.push(primitive);
     }
-    Some(Role::Started)
+    for presence in &mut state.observed.resources[primitive].presences {
+        presence.stands_for_migration |= presence.node == node;
+    }
 }

@@ -1,4 +1,4 @@
-//! How a failure is handled (F4.1).
+//! Which recovery a failed operation calls for.
 
 use base::Task;
 
@@ -6,7 +6,10 @@ use super::report::Report;
 use crate::config::Policy;
 use crate::{ClusterState, Recheck};
 
+/// The configured `on-fail`, or else the mildest recovery that leaves no doubt about the resource's state.
 pub(super) fn of(state: &ClusterState, report: &Report<'_>, recheck: &mut Recheck) -> Policy {
+    let resource = state.resource(report.resource);
+    let has_fencing = state.config.options.fencing_enabled;
     let settings = state.operation_settings(
         report.resource,
         &report.task,
@@ -15,22 +18,16 @@ pub(super) fn of(state: &ClusterState, report: &Report<'_>, recheck: &mut Rechec
         recheck,
     );
 
-    let resource = state.resource(report.resource);
-    let (has_launcher, can_fence) = (resource.launcher.is_some(), state.config.options.fencing_enabled);
-    let loses_remote_node = resource.remote_node.is_some_and(|node| !state.node(node).is_cluster_node())
-        && !has_launcher
-        && report.task != Task::Start
-        && !report.is_probe();
-    let is_recoverable = state.resource_state(report.resource).managed && !report.is_dead_end(state);
-    let configured = settings.meta.get("on-fail").and_then(Policy::parse);
-    match configured.filter(|policy| *policy != Policy::RestartContainer) {
-        _ if loses_remote_node && !is_recoverable => Policy::Stop,
-        Some(Policy::Fence) if !can_fence => Policy::Stop,
-        Some(policy) => policy,
-        None if has_launcher => Policy::RestartContainer,
-        None if loses_remote_node => Policy::ResetConnection,
-        None if report.task != Task::Stop => Policy::Restart,
-        None if can_fence => Policy::Fence,
-        None => Policy::Block,
+    // A connection that was never established has left nothing running on its node.
+    let has_lost_node = resource.remote_node.is_some() && report.task != Task::Start && !report.is_probe();
+    match settings.meta.get("on-fail").and_then(Policy::parse) {
+        Some(Policy::Fence) if !has_fencing => Policy::Stop,
+        Some(policy) if policy != Policy::RestartContainer => policy,
+        _ if resource.launcher.is_some() => Policy::RestartContainer,
+        _ if has_lost_node && !state.resource_state(report.resource).managed => Policy::Stop,
+        _ if has_lost_node => Policy::ResetConnection,
+        _ if report.task != Task::Stop => Policy::Restart,
+        _ if has_fencing => Policy::Fence,
+        _ => Policy::Block,
     }
 }

@@ -1,4 +1,4 @@
-//! One record of the history, and how its operation ended (H4.1 to H4.3).
+//! One record of the history, and how its operation ended.
 
 use base::{OcfExit, OpStatus, Task};
 use cib_model::status::Record;
@@ -6,7 +6,7 @@ use cib_model::status::Record;
 use super::Failure;
 use crate::{ClusterState, Messages, NodeIdx, ResourceIdx};
 
-/// A record that counts (H4.1).
+/// A record that counts.
 pub(super) struct Report<'a> {
     pub resource: ResourceIdx,
     pub node: NodeIdx,
@@ -14,7 +14,7 @@ pub(super) struct Report<'a> {
     pub task: Task,
     pub interval_ms: u32,
     pub status: OpStatus,
-    /// A degraded state counts as the healthy one (H4.2).
+    /// A degraded state counts as the healthy one.
     pub exit: OcfExit,
     pub is_degraded: bool,
     pub expected: Option<OcfExit>,

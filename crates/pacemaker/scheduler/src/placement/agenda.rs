@@ -1,175 +1,209 @@
-//! The order in which resources are decided (P1, P2).
-//!
-//! A decision can need another one first, and that a third, along a chain of any length. Each decision is therefore a
-//! [`Job`] that pauses when it needs another, and the paused jobs wait in a list rather than on the call stack.
+//! The order in which the units are decided.
 
-use std::cmp::{Ordering, Reverse};
+use std::cmp::Reverse;
 
 use base::Score;
 
-use super::Draft;
-use super::blend::{Mode, blend, followers};
-use super::collective::{BundleJob, CloneJob, GroupJob};
-use super::colocations::Direction;
-use super::primitive::PrimitiveJob;
-use crate::config::{Details, PlacementStrategy, Replica};
+use super::Board;
+use super::followers::{highest, weighted};
+use super::units::{Link, Unit};
+use crate::config::PlacementStrategy;
+use crate::constraints::{Colocation, ColocationOrigin};
 use crate::node_map::Scores;
-use crate::{NodeIdx, ResourceIdx};
+use crate::{ClusterState, ResourceIdx, Role};
 
-/// The need for a resource's decision.
-#[derive(Clone, Copy)]
-pub(super) struct Need {
-    pub resource: ResourceIdx,
-    /// The node that wins a tie (P3.5).
-    pub preferred: Option<NodeIdx>,
-    /// The decision may be undone, so finding no node must not stop the resource (I3.3).
-    pub on_trial: bool,
-    /// A primitive's parent is decided first (P2.2).
-    pub parent_first: bool,
+/// The most primaries that count for the order of placement. The limit keeps a long chain linear.
+const RANKED_PRIMARIES_MAX: usize = 64;
+
+/// All units, each after those that it depends on. The two sequences differ only if colocations form a loop.
+pub(super) struct Agenda {
+    /// In a loop, the unit with the highest precedence has all its primaries before it.
+    pub by_precedence: Vec<Unit>,
+    /// A loop is broken at an optional colocation if it has one.
+    pub mandatory_first: Vec<Unit>,
+    /// When each unit has come up, by slot. One that is decided before a unit with an earlier turn is placed for the sake of that unit.
+    pub turns: Vec<usize>,
 }
 
-impl Need {
-    pub fn of(resource: ResourceIdx) -> Need {
-        Need { resource, preferred: None, on_trial: false, parent_first: true }
-    }
-}
-
-pub(super) trait Job {
-    /// Continues until another decision is needed, which is made before the next call. Returns `None` when finished.
-    fn resume(&mut self, draft: &mut Draft<'_>) -> Option<Need>;
-}
-
-enum Item<'a> {
-    Need(Need),
-    Job(ResourceIdx, Box<dyn Job + 'a>),
-}
-
-/// Decides all resources (P1.4). Returns the resource order.
-pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
-    let (state, order) = (draft.state, resource_order(draft));
-    let (connections, others): (Vec<_>, Vec<_>) =
-        order.iter().partition(|resource| state.resource(**resource).is_connection);
-    let has_remote_nodes = state.config.nodes.iter().any(|node| !node.is_cluster_node());
-    let connections = connections.into_iter().filter(|_| has_remote_nodes).map(|connection| Need {
-        preferred: state.resource_state(connection).partial_migration.map(|migration| migration.target),
-        ..Need::of(connection)
-    });
-    let mut agenda: Vec<_> =
-        connections.chain(others.into_iter().map(Need::of)).rev().map(Item::Need).collect();
-    while let Some(item) = agenda.pop() {
-        match item {
-            Item::Need(need) => {
-                let resource = state.resource(need.resource);
-                let parent = resource.parent.filter(|_| need.parent_first && resource.is_primitive());
-                if let Some(parent) = parent.filter(|parent| !draft.decisions[*parent].in_progress) {
-                    agenda.extend(
-                        [Need { parent_first: false, ..need }, Need { resource: parent, ..need }]
-                            .map(Item::Need),
-                    );
-                } else if let Some(job) = begin(draft, need) {
-                    draft.decisions[need.resource].in_progress = true;
-                    agenda.push(Item::Job(need.resource, job));
-                }
+impl Agenda {
+    pub fn new(board: &Board<'_>) -> Agenda {
+        let state = board.state;
+        let mut units = Vec::new();
+        for top in by_precedence(board) {
+            // The last member of a group brings the others with it, so that a loop cannot come between them.
+            if state.resource(top).as_group().is_some_and(|group| group.colocated) {
+                units.push(Unit::of(state, top, None));
             }
-            Item::Job(resource, mut job) => match job.resume(draft) {
-                Some(need) => agenda.extend([Item::Job(resource, job), Item::Need(need)]),
-                None => draft.decisions.conclude(resource),
-            },
+            units.extend(
+                state.config.members(&top).iter().map(|part| Unit::of(state, *part, Some(Role::Promoted))),
+            );
+        }
+
+        let mandatory = |unit| match unit {
+            // An unmanaged primitive cannot follow its primaries, so a loop has to begin with it.
+            Unit::Single(primitive) if !state.is_controlled(primitive) => Vec::new(),
+            _ => predecessors(board, unit, Colocation::is_mandatory),
+        };
+        let positions = positions_in(state, &sorted_after(state, units.clone(), mandatory));
+        let without_loops = |unit: Unit| {
+            mandatory(unit)
+                .into_iter()
+                .filter(|other| positions[other.slot()] < positions[unit.slot()])
+                .collect()
+        };
+
+        let mut reached = Vec::new();
+        let units = sorted_after(state, units, |unit| {
+            reached.push(unit);
+            predecessors(board, unit, |_| true)
+        });
+
+        // A loop is never broken between the units of one resource.
+        let complete = |units| sorted_after(state, units, |unit| basis(board, unit).into_iter().collect());
+        Agenda {
+            mandatory_first: complete(sorted_after(state, units.clone(), without_loops)),
+            by_precedence: complete(units),
+            turns: positions_in(state, &reached),
         }
     }
+}
+
+/// The position of each unit in a sequence, by slot.
+fn positions_in(state: &ClusterState, units: &[Unit]) -> Vec<usize> {
+    let mut positions = vec![0; Unit::slots(state)];
+    for (position, unit) in units.iter().enumerate() {
+        positions[unit.slot()] = position;
+    }
+    positions
+}
+
+/// Moves the predecessors of each unit before it. In a loop, the unit that is reached first comes last.
+fn sorted_after(
+    state: &ClusterState,
+    units: Vec<Unit>,
+    mut predecessors: impl FnMut(Unit) -> Vec<Unit>,
+) -> Vec<Unit> {
+    enum Visit {
+        Enter(Unit),
+        Leave(Unit),
+    }
+
+    let mut sorted = Vec::new();
+    let mut is_entered = vec![false; Unit::slots(state)];
+    let mut stack: Vec<_> = units.into_iter().rev().map(Visit::Enter).collect();
+    while let Some(visit) = stack.pop() {
+        match visit {
+            Visit::Enter(unit) if is_entered[unit.slot()] => {}
+            Visit::Enter(unit) => {
+                is_entered[unit.slot()] = true;
+                stack.push(Visit::Leave(unit));
+                stack.extend(predecessors(unit).into_iter().rev().map(Visit::Enter));
+            }
+            Visit::Leave(unit) => sorted.push(unit),
+        }
+    }
+    sorted
+}
+
+/// The unit of the same resource on which a unit builds.
+fn basis(board: &Board<'_>, unit: Unit) -> Option<Unit> {
+    match unit {
+        Unit::Promoted(collective) => Some(Unit::Instances(collective)),
+        Unit::Instances(_) => None,
+        Unit::Single(_) => {
+            let first = board.relations.of(unit).primaries.first()?;
+            (board.placement.colocations[first.colocation].origin == ColocationOrigin::Group)
+                .then_some(first.other)
+        }
+    }
+}
+
+fn predecessors(board: &Board<'_>, unit: Unit, is_followed: fn(&Colocation) -> bool) -> Vec<Unit> {
+    let counts = |link: &&Link| {
+        is_followed(&board.placement.colocations[link.colocation]) && !leads(board, unit, link)
+    };
+    let state = board.state;
+    let neighbours = board.relations.of(unit);
+    let mut units: Vec<_> = neighbours.primaries.iter().filter(counts).map(|link| link.other).collect();
+    units.extend(neighbours.prerequisites.iter().map(|needed| Unit::of(state, needed.first, None)));
+    units.extend(basis(board, unit));
+
+    units
+}
+
+/// A bundle is costly to move or demote, so it does not wait for an optional primary that is also its dependent.
+fn leads(board: &Board<'_>, unit: Unit, link: &Link) -> bool {
+    let awaiting = [unit, Unit::Promoted(unit.resource())];
+    board.state.resource(unit.resource()).as_bundle().is_some()
+        && matches!(link.other, Unit::Single(_))
+        && !board.placement.colocations[link.colocation].is_mandatory()
+        && board.relations.of(link.other).primaries.iter().any(|back| awaiting.contains(&back.other))
+}
+
+/// The top-level resources. Connections come first, because they decide which nodes there are.
+fn by_precedence(board: &Board<'_>) -> Vec<ResourceIdx> {
+    let state = board.state;
+    let mut order = state.config.top_level.clone();
+
+    // Where capacity is scarce, a running resource keeps its share, and then the stronger preference wins.
+    if state.config.options.placement_strategy != PlacementStrategy::Default {
+        let mut nodes: Vec<_> = state.config.nodes.indices().collect();
+        nodes.retain(|node| {
+            state.node(*node).connection.is_none_or(|connection| !state.resource(connection).is_orphan)
+        });
+        let is_balanced = state.config.options.placement_strategy == PlacementStrategy::Balanced;
+        nodes.sort_by_key(|node| {
+            (
+                !board.placement.is_available(*node),
+                Reverse(
+                    is_balanced.then(|| {
+                        board.placement.remaining[*node].iter().map(|(_, amount)| amount).sum::<i64>()
+                    }),
+                ),
+                board.rank[*node],
+            )
+        });
+        order.sort_by_cached_key(|top| {
+            let scores = scores_with_primaries(board, *top);
+            let score = |node| scores.get(node).unwrap_or(Score::MINUS_INFINITY);
+            let here = board.current_node(*top).map_or(Score::MINUS_INFINITY, score);
+            let elsewhere: Vec<_> = nodes.iter().copied().map(score).collect();
+            Reverse((state.resource(*top).priority, here, elsewhere))
+        });
+    }
+    order.sort_by_key(|top| !state.resource(*top).is_connection);
     order
 }
 
-/// `None` if the need is met without doing anything (P2.3).
-fn begin<'a>(draft: &mut Draft<'a>, need: Need) -> Option<Box<dyn Job + 'a>> {
-    if is_needed_by_own_container(draft, need.resource) {
-        draft.decisions[need.resource].is_in_loop = true;
-    } else if !draft.decisions[need.resource].is_waiting() {
-        return None;
-    }
-    Some(match &draft.state.resource(need.resource).details {
-        Details::Bundle(bundle) => Box::new(BundleJob::new(draft, need, bundle)),
-        Details::Primitive => Box::new(PrimitiveJob::new(draft, need)),
-        Details::Group(_) => Box::new(GroupJob::new(need)),
-        Details::Clone(settings) => Box::new(CloneJob::new(draft, need, *settings)),
-    })
-}
+/// The own scores of a resource and of its nearest primaries, which are placed with it and so share its claim to capacity.
+fn scores_with_primaries(board: &Board<'_>, top: ResourceIdx) -> Scores {
+    let start = Unit::of(board.state, top, None).resource();
+    let mut scores = board.own_scores[start].clone();
+    let mut seen = vec![start];
+    let mut unvisited = vec![(start, 1.0)];
+    while let Some((resource, weight)) = unvisited.pop() {
+        let units = [Unit::Instances(resource), Unit::Promoted(resource)];
+        for link in units.iter().flat_map(|unit| &board.relations.of(*unit).primaries) {
+            let primary = link.other.resource();
+            if seen.len() > RANKED_PRIMARIES_MAX {
+                return scores;
+            }
+            if seen.contains(&primary) {
+                continue;
+            }
+            seen.push(primary);
 
-/// Whether a colocation loop has led from a container back to its bundle. The other replicas are then placed first, so that the
-/// resources in the loop have something to follow (I6.4).
-fn is_needed_by_own_container(draft: &Draft<'_>, resource: ResourceIdx) -> bool {
-    let Some(bundle) = draft.state.resource(resource).as_bundle() else { return false };
-    let is_in_progress = |replica: &Replica| draft.decisions[replica.container].in_progress;
-    if draft.decisions[resource].is_decided || !bundle.replicas.iter().any(is_in_progress) {
-        return false;
-    }
-
-    // Without room for the others, the loop would see too few replicas, and stop dependents or promote nothing.
-    let scores = draft.tables[resource].scores();
-    let is_host =
-        |node: NodeIdx| draft.nodes.is_eligible(scores, node) && draft.state.node(node).replica.is_none();
-    let hosts = scores.entries().filter(|(node, _)| is_host(*node)).count();
-    bundle.replicas.len() <= hosts.saturating_mul(bundle.replicas_per_host as usize)
-}
-
-/// The order in which resources choose. Where capacity counts, those with the strongest claim to their current
-/// node come first, so that others do not displace them (P1.2).
-fn resource_order(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
-    let (state, config) = (draft.state, &draft.state.config);
-    if config.options.placement_strategy == PlacementStrategy::Default {
-        return config.top_level.clone();
-    }
-    let base_scores = state.observed.nodes.iter().map(|node| Some(node.base_score)).collect();
-    let nodes = draft.nodes.sorted(state, config.node_order.clone(), &base_scores, None);
-    let mut entries = Vec::new();
-    for &resource in &config.top_level {
-        // An absent node ranks like one with `-INFINITY`.
-        let outlook =
-            outlook(draft, resource).map(|score| score.filter(|score| *score > Score::MINUS_INFINITY));
-        let on_current = claimed_node(draft, resource).and_then(|node| outlook.get(node));
-        entries.push((Reverse((state.resource(resource).priority, on_current)), outlook, resource));
-    }
-    let by_nodes = |a: &Scores, b: &Scores| {
-        if a.zip(b).all(|(_, a, b)| a == b) {
-            return Ordering::Equal;
-        }
-        nodes.iter().map(|node| b.get(*node)).cmp(nodes.iter().map(|node| a.get(*node)))
-    };
-    entries.sort_by(|(a_key, a, _), (b_key, b, _)| a_key.cmp(b_key).then_with(|| by_nodes(a, b)));
-    entries.into_iter().map(|(_, _, resource)| resource).collect()
-}
-
-/// The current node, for the order of placement. An unmanaged part that is left on an offline node must not cost its group or
-/// clone the claim to the node on which it still runs (P1.2).
-fn claimed_node(draft: &Draft<'_>, resource: ResourceIdx) -> Option<NodeIdx> {
-    let state = draft.state;
-    let current = draft.current_node(resource)?;
-    let is_collective = matches!(state.resource(resource).details, Details::Group(_) | Details::Clone(_));
-    let counts = |node: &NodeIdx| {
-        let mut parts = state.config.primitives(resource).map(|part| state.resource_state(part));
-        state.node_state(*node).online || parts.any(|part| part.managed && part.active_on.contains(node))
-    };
-    if !is_collective || counts(&current) {
-        return Some(current);
-    }
-
-    state.resource_state(resource).active_on.iter().copied().find(counts)
-}
-
-/// Estimates a resource's scores before anything is placed, from its own and those of its primaries (P1.3).
-fn outlook(draft: &mut Draft<'_>, index: ResourceIdx) -> Scores {
-    let resource = draft.state.resource(index);
-    let owner = resource.as_group().and(resource.children.last().copied()).unwrap_or(index);
-    let mut scores = draft.tables[owner].scores().clone();
-    if draft.nodes.any_eligible(&scores) {
-        let mode = Mode {
-            first: Direction::Outgoing,
-            followers: Direction::Outgoing,
-            owner_on_chain: true,
-            ..Mode::PLAIN
-        };
-        for colocation in followers(draft, owner, Direction::Outgoing) {
-            scores = blend(draft, owner, scores, colocation, mode).scores;
+            let weight = weight * f64::from(board.placement.colocations[link.colocation].score.value())
+                / f64::from(base::INFINITY);
+            let theirs = board.placement.tables[primary].scores_on(&board.placement.available);
+            let sum = scores.combine(&theirs, |own, theirs| {
+                let theirs = if weight < 0.0 { theirs.max(Some(Score::ZERO)) } else { theirs };
+                Some(own? + weighted(theirs, weight))
+            });
+            if highest(&sum) >= Score::ZERO {
+                scores = sum;
+                unvisited.push((primary, weight));
+            }
         }
     }
     scores

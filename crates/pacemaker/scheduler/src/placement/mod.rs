@@ -1,329 +1,315 @@
-//! The placement stage: a node and a next role for each primitive, with the reason for every score (S, L, P, I, T).
+//! The placement stage: the node and role that each primitive should have.
 //!
-//! `initial` fills the score tables. `agenda` then decides one resource after another, with `primitive`, `collective`
-//! and `instances` for the different kinds. A colocation acts on its dependent through `follow`, and on its primary
-//! through `blend`.
+//! The subjects of decisions are [`Unit`]s. Each is decided once, after the units that it depends on. Its own scores and the
+//! targets of its primaries give its domain, and the preferences of its dependents choose within that domain.
 
 mod agenda;
-mod blend;
-mod budget;
-mod collective;
-mod colocations;
-mod decision;
-mod follow;
-mod hash_order;
-mod initial;
-mod instances;
-mod locations;
-mod matching;
-mod nodes;
-mod primitive;
-mod promotion;
-mod restrictions;
-mod sums;
+mod capacity;
+mod followers;
+mod own;
+mod primaries;
+mod roles;
+mod seats;
+mod single;
 mod table;
-#[cfg(test)]
-mod tests;
-mod utilization;
+mod tickets;
+mod units;
 
-use std::borrow::Cow;
+use std::cmp::Ordering;
 
 use base::Score;
-use budget::Budgets;
-use colocations::{Colocations, Direction};
-use decision::Decisions;
-pub use decision::{Decision, Verdict};
-use hash_order::hash_order;
-pub use nodes::NodeStatus;
-use nodes::Nodes;
-pub use promotion::{Promotion, Refusal};
-pub use table::{ScoreReason, ScoreStep, ScoreTable, ScoreTables};
-pub use utilization::Amounts;
+use cib_model::fast_hash::FastMap;
 
+use agenda::Agenda;
+pub use capacity::Amounts;
+pub(crate) use own::own_scores;
+pub use roles::{Candidate, Refusal};
+pub use table::{ScoreReason, ScoreStep, ScoreTable};
+pub(crate) use tickets::apply_losses;
+pub use tickets::state_with_tickets;
+use units::{Relations, Unit};
+
+use crate::config::{PlacementStrategy, QuorumPolicy};
 use crate::constraints::{Colocation, ColocationIdx, Constraints};
 use crate::ids::IndexVec;
-use crate::observed::ShutdownLock;
-use crate::{ClusterState, Messages, NodeIdx, Recheck, ResourceIdx, Role};
+use crate::node_map::{NodeMask, Scores};
+use crate::observed::FenceReason;
+use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 
-/// Where each resource is to run, and why.
+/// Where and how a primitive should run. Its score table has the reasons.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Target {
+    pub node: NodeIdx,
+    pub role: Role,
+}
+
 #[derive(Debug, Clone)]
 pub struct Placement {
-    resource_order: Vec<ResourceIdx>,
-    tables: ScoreTables,
-    decisions: Decisions,
-    nodes: Nodes,
-    colocations: Colocations,
-    budgets: Budgets,
-    /// The nodes that are to be fenced because a ticket was revoked (S6.2).
-    pub ticket_fencing: Vec<NodeIdx>,
-    /// The history entries to delete because their locked resource is active again (S7.1).
-    pub released_locks: Vec<(ResourceIdx, NodeIdx)>,
-    pub messages: Messages,
-    /// Includes the times that the earlier stages propose.
-    pub recheck: Recheck,
-}
-
-/// A placement in progress.
-struct Draft<'a> {
-    state: &'a ClusterState,
-    constraints: &'a Constraints,
-    tables: ScoreTables,
-    decisions: Decisions,
-    nodes: Nodes,
-    colocations: Colocations,
-    locations: locations::Deferred,
-    matcher: matching::Matcher,
-    budgets: Budgets,
-    /// The resources that a blend skips, which ends loops. All false between blends, except during the sorting of I5.4.
-    on_chain: IndexVec<ResourceIdx, bool>,
-    sums: sums::Sums,
-    messages: Messages,
-}
-
-pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
-    let mut decisions = Decisions::new(state);
-    let mut nodes = Nodes::new(state);
-    let mut recheck = constraints.recheck;
-    let mut messages = Messages::default();
-
-    // The order of these sources matters once a sum is infinite or an entry is created (S1.4).
-    let mut tables = scores_from_history(state);
-    let ticket_fencing = restrictions::apply_tickets(state, constraints, &mut tables, &mut decisions);
-    for &node in &ticket_fencing {
-        restrictions::expect_fencing(state, node, &mut nodes, &mut decisions);
-    }
-    let released_locks = restrictions::apply_locks(state, &nodes, &mut tables, &mut decisions, &mut recheck);
-    let mut locations = locations::apply(state, constraints, &mut tables);
-    locations::apply_health(state, &mut tables, &mut locations);
-    initial::add_stickiness(state, &decisions, &mut tables);
-    restrictions::apply_thresholds(state, &mut messages, &mut tables);
-    restrictions::apply_exclusive_discovery(state, &mut tables);
-    restrictions::apply_remote_rules(state, &decisions, &mut tables);
-    tables.begin_placement();
-
-    let colocations = Colocations::new(state, constraints, &decisions);
-    let mut draft = Draft {
-        state,
-        constraints,
-        tables,
-        decisions,
-        nodes,
-        matcher: matching::Matcher::new(state, &colocations),
-        budgets: Budgets::new(state, &colocations),
-        colocations,
-        locations,
-        on_chain: IndexVec::filled(false, state.config.resources.len()),
-        sums: sums::Sums::default(),
-        messages,
-    };
-    let resource_order = agenda::decide_all(&mut draft);
-    let Draft { tables, mut decisions, nodes, colocations, budgets, mut messages, .. } = draft;
-    for leader in budgets.exhausted() {
-        messages.warning(format!(
-            "Too many interdependent colocations around {}: optional ones count only between the resources \
-             that they name. Check the colocation constraints for loops and large sets",
-            state.resource(leader).id
-        ));
-    }
-
-    decisions.finish(state);
-    Placement {
-        resource_order,
-        tables,
-        decisions,
-        nodes,
-        colocations,
-        budgets,
-        ticket_fencing,
-        released_locks,
-        messages,
-        recheck,
-    }
-}
-
-/// The tables before any constraint applies (S1.4, steps 1 and 2).
-pub fn scores_from_history(state: &ClusterState) -> ScoreTables {
-    let mut tables = initial::tables(state);
-    initial::apply_history(state, &mut tables);
-    tables
-}
-
-/// The tables with the history, tickets and location constraints alone (FN7.1).
-pub fn scores_from_constraints(state: &ClusterState, constraints: &Constraints) -> ScoreTables {
-    let mut tables = scores_from_history(state);
-    restrictions::apply_tickets(state, constraints, &mut tables, &mut Decisions::new(state));
-    locations::apply(state, constraints, &mut tables);
-    tables
-}
-
-/// The state with the resources that lost tickets block and the nodes that they make unclean (S6.2), for status tools. Returns
-/// `None` if no ticket restricts anything.
-pub fn state_with_tickets(state: &ClusterState) -> Option<ClusterState> {
-    state.config.section("constraints")?.child("rsc_ticket")?;
-    let constraints = crate::constraints::read(state);
-    constraints.tickets.iter().find(|constraint| !constraint.permits())?;
-    let (mut revised, mut decisions) = (state.clone(), Decisions::new(state));
-    for node in restrictions::apply_tickets(state, &constraints, &mut initial::tables(state), &mut decisions)
-    {
-        match state.config.node_launcher(node) {
-            Some(launcher) => revised.observed.resources[launcher].failed |= decisions[launcher].managed,
-            None => revised.observed.nodes[node].unclean = true,
-        }
-    }
-    for resource in state.config.resources.indices().filter(|resource| decisions[*resource].blocked) {
-        revised.observed.resources[resource].managed = false;
-        revised.observed.resources[resource].blocked.get_or_insert(crate::observed::BlockReason::Ticket);
-    }
-    Some(revised)
+    targets: IndexVec<ResourceIdx, Option<Target>>,
+    tables: IndexVec<ResourceIdx, ScoreTable>,
+    candidates: FastMap<ResourceIdx, Candidate>,
+    /// The configured colocations, followed by the implicit ones.
+    pub(crate) colocations: IndexVec<ColocationIdx, Colocation>,
+    available: NodeMask,
+    remaining: IndexVec<NodeIdx, Amounts>,
+    decided: Vec<ResourceIdx>,
 }
 
 impl Placement {
-    /// The top-level resources (P1.2).
-    pub fn resource_order(&self) -> &[ResourceIdx] {
-        &self.resource_order
+    pub fn target(&self, primitive: ResourceIdx) -> Option<Target> {
+        self.targets[primitive]
     }
 
-    /// The resources in the order in which they were first decided.
-    pub fn decision_order(&self) -> &[ResourceIdx] {
-        &self.decisions.order
-    }
-
-    pub fn decision(&self, resource: ResourceIdx) -> &Decision {
-        &self.decisions[resource]
-    }
-
-    /// The node of a primitive.
     pub fn node(&self, primitive: ResourceIdx) -> Option<NodeIdx> {
-        self.decisions[primitive].node
+        self.targets[primitive].map(|target| target.node)
     }
 
-    /// The resource's own current role, as revised by P6.2 and I5.
-    pub fn role(&self, resource: ResourceIdx) -> Role {
-        self.decisions[resource].role
-    }
-
-    /// The resource's own next role, which is never undecided for a primitive.
-    pub fn next_role(&self, resource: ResourceIdx) -> Role {
-        self.decisions[resource].next_role
-    }
-
-    pub fn is_managed(&self, resource: ResourceIdx) -> bool {
-        self.decisions[resource].managed
-    }
-
-    /// Whether the resource was managed before P3.4 applied.
-    pub fn was_managed(&self, resource: ResourceIdx) -> bool {
-        self.is_managed(resource) || self.decisions[resource].lacks_fence_device
-    }
-
-    pub fn is_blocked(&self, resource: ResourceIdx) -> bool {
-        self.decisions[resource].blocked
-    }
-
-    /// Whether a primitive was finally left without a node, so that AC3.4 applies.
-    pub fn is_unplaced(&self, primitive: ResourceIdx) -> bool {
-        self.was_unplaced(primitive) && self.node(primitive).is_none()
-    }
-
-    /// Also true for an unmanaged primitive that keeps its node in spite of L4.4 (P3.4).
-    pub(crate) fn was_unplaced(&self, primitive: ResourceIdx) -> bool {
-        self.decisions[primitive].is_forced_to_stop
-    }
-
-    pub fn lock(&self, primitive: ResourceIdx) -> Option<ShutdownLock> {
-        self.decisions[primitive].lock
-    }
-
-    /// The children of a collective; for a clone, in instance order (I2.2).
-    pub fn children(&self, resource: ResourceIdx) -> &[ResourceIdx] {
-        &self.decisions[resource].children
+    pub fn role(&self, primitive: ResourceIdx) -> Role {
+        self.targets[primitive].map_or(Role::Stopped, |target| target.role)
     }
 
     pub fn scores(&self, resource: ResourceIdx) -> &ScoreTable {
         &self.tables[resource]
     }
 
-    /// The resource's priority as placement left it (I4.3, I5.2).
-    pub fn priority(&self, resource: ResourceIdx) -> Score {
-        Score::new(self.decisions[resource].priority)
+    /// How a placed instance of a promotable clone has fared in the choice of those to promote.
+    pub fn candidate(&self, instance: ResourceIdx) -> Option<&Candidate> {
+        self.candidates.get(&instance)
     }
 
-    /// The nodes whose discovery mode is `exclusive` for the resource.
-    pub fn exclusive_nodes(&self, resource: ResourceIdx) -> impl Iterator<Item = NodeIdx> {
-        let runs = self.tables[resource]
-            .discovery
-            .runs()
-            .filter(|(_, mode)| *mode == crate::constraints::Discovery::Exclusive);
-        runs.flat_map(|(run, _)| crate::node_map::nodes_in(run))
+    pub fn colocation(&self, index: ColocationIdx) -> &Colocation {
+        &self.colocations[index]
     }
 
-    /// Whether the resource is probed only on its [`Placement::exclusive_nodes`] (S8.1).
-    pub fn has_exclusive_discovery(&self, resource: ResourceIdx) -> bool {
-        self.tables[resource].has_exclusive_discovery
-    }
-
-    /// The nodes of a resource's table, ranked by P4.1 without a current node.
-    pub fn ranked_nodes(&self, state: &ClusterState, resource: ResourceIdx) -> Vec<NodeIdx> {
-        self.nodes.ranked(state, self.tables[resource].scores(), None)
-    }
-
-    /// The table that explains a primitive's node. It differs from [`Placement::scores`] only by I3.4.
-    pub fn deciding_scores(&self, primitive: ResourceIdx) -> &ScoreTable {
-        self.decisions[primitive].trial_table.as_deref().unwrap_or(self.scores(primitive))
-    }
-
-    pub fn colocation(&self, colocation: ColocationIdx) -> &Colocation {
-        &self.colocations[colocation]
-    }
-
-    /// The effective incoming list (L2.3).
-    pub fn incoming(
-        &self,
-        state: &ClusterState,
-        resource: ResourceIdx,
-    ) -> impl Iterator<Item = &Colocation> + use<'_> {
-        let list = self.colocations.effective(state, &self.decisions, resource, Direction::Incoming);
-        list.into_owned().into_iter().map(|colocation| self.colocation(colocation))
-    }
-
-    /// Whether the resource belongs to a set with too many chains of colocations to follow them all (L5.7).
-    pub fn has_reached_colocation_limit(&self, resource: ResourceIdx) -> bool {
-        self.budgets.is_exhausted(resource)
-    }
-
-    /// One top-level resource of each such set.
-    pub fn sets_at_colocation_limit(&self) -> impl Iterator<Item = ResourceIdx> {
-        self.budgets.exhausted()
-    }
-
-    pub fn node_state(&self, node: NodeIdx) -> NodeStatus {
-        self.nodes.status(node)
-    }
-
+    /// Whether the node takes resources. A remote node does if its connection has a target.
     pub fn is_available(&self, node: NodeIdx) -> bool {
-        self.nodes.available().get(node)
+        self.available.get(node)
     }
 
     pub fn remaining_capacity(&self, node: NodeIdx) -> &Amounts {
-        self.nodes.capacity(node)
+        &self.remaining[node]
+    }
+
+    /// The primitives in the order in which they were placed.
+    pub fn decision_order(&self) -> &[ResourceIdx] {
+        &self.decided
+    }
+
+    /// The node that constraints see for an instance or group: for a bundled instance, the host of its container.
+    pub(crate) fn site(&self, state: &ClusterState, resource: ResourceIdx) -> Option<NodeIdx> {
+        let node = self.node(state.config.members(&resource)[0])?;
+        match state.node(node).replica {
+            Some(_) => self.node(state.config.node_launcher(node)?),
+            None => Some(node),
+        }
     }
 }
 
-impl Draft<'_> {
-    /// The active node that counts as the resource's own, by the node states that placement has revised (H6.4).
+/// The inputs, and the decisions so far.
+#[derive(Clone)]
+struct Board<'a> {
+    state: &'a ClusterState,
+    constraints: &'a Constraints,
+    relations: &'a Relations,
+    placement: Placement,
+    /// The scores of each resource before any decision.
+    own_scores: IndexVec<ResourceIdx, Scores>,
+    is_decided: Vec<bool>,
+    /// See [`Agenda::turns`].
+    turns: Vec<usize>,
+    /// The number of primitives with a target on each node.
+    load: IndexVec<NodeIdx, u32>,
+    /// The position of each node in the order of names.
+    rank: IndexVec<NodeIdx, usize>,
+}
+
+pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
+    let colocations = units::all_colocations(state, constraints);
+    let relations = Relations::new(state, constraints, &colocations);
+    let mut board = Board::new(state, constraints, &relations, colocations);
+    let agenda = Agenda::new(&board);
+    board.turns = agenda.turns;
+
+    // In a loop, precedence decides which colocation is passed over, unless that defeats a mandatory one.
+    if agenda.by_precedence != agenda.mandatory_first {
+        let mut attempt = board.clone();
+        attempt.decide(&agenda.by_precedence);
+        if agenda.by_precedence.iter().all(|unit| primaries::are_obeyed(&attempt, *unit)) {
+            return attempt.placement;
+        }
+    }
+    board.decide(&agenda.mandatory_first);
+    board.placement
+}
+
+/// Whether a remote or guest node is certain to be disconnected. A resource that is placed before the connection must not count on it.
+fn is_leaving(state: &ClusterState, node: NodeIdx) -> bool {
+    let mut supports = state.node(node).connection.into_iter().chain(state.config.node_launcher(node));
+    supports.any(|support| {
+        state.is_controlled(support)
+            && (state.resource(support).is_removed() || state.role_limit(support) == Role::Stopped)
+    })
+}
+
+impl<'a> Board<'a> {
+    fn new(
+        state: &'a ClusterState,
+        constraints: &'a Constraints,
+        relations: &'a Relations,
+        colocations: IndexVec<ColocationIdx, Colocation>,
+    ) -> Board<'a> {
+        let config = &state.config;
+        let placement = Placement {
+            targets: IndexVec::filled(None, config.resources.len()),
+            tables: own_scores(state, constraints),
+            candidates: FastMap::default(),
+            colocations,
+            available: config
+                .nodes
+                .indices()
+                .map(|node| state.node_state(node).is_available() && !is_leaving(state, node))
+                .collect(),
+            remaining: state.observed.nodes.iter().map(|node| Amounts::of(&node.capacity)).collect(),
+            decided: Vec::new(),
+        };
+
+        let mut by_name = config.node_order.clone();
+        by_name.sort_by_cached_key(|node| state.node_name(*node).to_ascii_lowercase());
+        let mut rank = IndexVec::filled(0, config.nodes.len());
+        for (position, &node) in by_name.iter().enumerate() {
+            rank[node] = position;
+        }
+
+        Board {
+            state,
+            constraints,
+            relations,
+            own_scores: placement.tables.iter().map(|table| table.scores().clone()).collect(),
+            placement,
+            is_decided: vec![false; Unit::slots(state)],
+            turns: Vec::new(),
+            load: IndexVec::filled(0, config.nodes.len()),
+            rank,
+        }
+    }
+
+    fn decide(&mut self, units: &[Unit]) {
+        for &unit in units {
+            match unit {
+                Unit::Single(primitive) => single::place(self, primitive),
+                Unit::Instances(collective) => seats::place(self, collective),
+                Unit::Promoted(collective) => roles::choose(self, collective),
+            }
+            self.is_decided[unit.slot()] = true;
+        }
+    }
+
+    /// The available nodes that a table permits.
+    fn options(&self, table: &ScoreTable) -> NodeMask {
+        table.domain().and(&self.placement.available)
+    }
+
+    /// The available nodes that are not banned. The wishes of followers can outweigh any other negative score.
+    fn prospects(&self, table: &ScoreTable) -> NodeMask {
+        table.scores().map(|score| score > Some(Score::MINUS_INFINITY)).and(&self.placement.available)
+    }
+
+    /// How `placement-strategy` orders two nodes with equal scores, the better first.
+    fn compare_load(&self, one: NodeIdx, other: NodeIdx) -> Ordering {
+        let by_count = self.load[one].cmp(&self.load[other]);
+        match self.state.config.options.placement_strategy {
+            PlacementStrategy::Minimal => Ordering::Equal,
+            PlacementStrategy::Balanced => {
+                self.placement.remaining[other].compare(&self.placement.remaining[one]).then(by_count)
+            }
+            PlacementStrategy::Default | PlacementStrategy::Utilization => by_count,
+        }
+    }
+
+    /// Orders two nodes with their scores, the better first. Load alone moves only a resource that has no preference for its node.
+    fn compare(&self, current: Option<NodeIdx>, one: (NodeIdx, Score), other: (NodeIdx, Score)) -> Ordering {
+        let packs = self.state.config.options.placement_strategy == PlacementStrategy::Minimal;
+        let by_current = (Some(other.0) == current).cmp(&(Some(one.0) == current));
+        (other.1.cmp(&one.1))
+            .then(if one.1 > Score::ZERO { by_current } else { Ordering::Equal })
+            .then_with(|| self.compare_load(one.0, other.0))
+            .then(if packs { Ordering::Equal } else { by_current })
+            .then_with(|| self.rank[one.0].cmp(&self.rank[other.0]))
+    }
+
+    /// The best of these nodes for a primitive.
+    fn best(&self, primitive: ResourceIdx, options: &NodeMask) -> Option<NodeIdx> {
+        let scores = self.placement.tables[primitive].scores_on(options);
+        let highest = scores.runs().filter_map(|(_, score)| score).max()?;
+        // An instance of a unique clone gets here only if its node has more than its share.
+        let is_rebalanced =
+            self.state.resource(primitive).is_unique && self.state.resource(primitive).instance.is_some();
+        let current = self.current_node(primitive).filter(|_| !is_rebalanced);
+        scores
+            .map(|score| score == Some(highest))
+            .nodes()
+            .min_by(|one, other| self.compare(current, (*one, highest), (*other, highest)))
+    }
+
+    /// As [`ClusterState::current_node`], but independent of the order of the status section.
     fn current_node(&self, resource: ResourceIdx) -> Option<NodeIdx> {
-        self.state.current_node_if(resource, |node| {
-            self.nodes.status(node).online && !self.nodes.status(node).unclean
-        })
+        if let Some(bundle) = self.state.resource(resource).as_bundle() {
+            return bundle.containers.iter().find_map(|container| self.current_node(*container));
+        }
+        let own = self.state.resource_state(resource);
+        let source = own.partial_migration.map(|migration| migration.source);
+        // An unmanaged resource counts where its broken migration has left it, or else on the node whose maintenance holds it.
+        let is_reached = |node| {
+            !own.managed
+                && own.presences.iter().any(|presence| presence.node == node && presence.stands_for_migration)
+        };
+        let remoteness = |&node: &NodeIdx| {
+            let condition = self.state.node_state(node);
+            (!condition.is_online_and_clean(), !is_reached(node), !condition.maintenance, self.rank[node])
+        };
+        source.or_else(|| own.active_on.iter().copied().min_by_key(remoteness))
     }
 
-    /// An effective list (L2.3).
-    fn colocations_of(&self, resource: ResourceIdx, direction: Direction) -> Cow<'_, [ColocationIdx]> {
-        self.colocations.effective(self.state, &self.decisions, resource, direction)
-    }
-}
+    /// Records the decision for a primitive. Whatever was chosen, an unmanaged one stays as it is.
+    fn assign(&mut self, primitive: ResourceIdx, chosen: Option<NodeIdx>) {
+        let state = self.state;
+        let resource = state.resource(primitive);
+        let node = match state.is_controlled(primitive) {
+            true => chosen.filter(|_| !state.config.options.stop_all_resources),
+            false => self.current_node(primitive),
+        };
 
-/// Whether a score allows a resource to run on its node.
-fn permits(score: Option<Score>) -> bool {
-    score >= Some(Score::ZERO)
+        self.placement.decided.push(primitive);
+        if let Some(node) = node {
+            let role = if state.config.can_be_promoted(primitive) {
+                Role::Unpromoted
+            } else if !state.is_controlled(primitive) && state.role(primitive) == Role::Promoted {
+                Role::Promoted
+            } else {
+                Role::Started
+            };
+            self.placement.targets[primitive] = Some(Target { node, role });
+            self.load[node] += 1;
+            self.placement.remaining[node].consume(&resource.utilization);
+        }
+
+        if let Some(remote) = resource.remote_node.filter(|remote| !state.node(*remote).is_cluster_node()) {
+            let condition = state.node_state(remote);
+            let is_trusted = !condition.unclean
+                || matches!(
+                    condition.fence_reason,
+                    Some(FenceReason::Disconnected(_) | FenceReason::Unaccounted)
+                );
+            // The instance in a bundle has no other node to go to, so only the standby of the host counts.
+            let is_willing = condition.accepts_resources()
+                || (state.node(remote).replica.is_some() && !condition.maintenance);
+            // A frozen partition starts no connection, so a resource that moved to its node would merely stop.
+            let is_frozen = state.quorum_restriction(primitive) == Some(QuorumPolicy::Freeze)
+                && state.role(primitive) == Role::Stopped
+                && state.node(remote).replica.is_none();
+            let is_connected =
+                node.is_some() && !is_frozen && (condition.online || state.is_controlled(primitive));
+            self.placement.available.set(remote, is_connected && is_trusted && is_willing);
+        }
+    }
 }

@@ -1,68 +1,67 @@
-//! Score tables (S1). A score cannot change without a reason, so a table always accounts for its scores.
+//! Score tables. A score cannot change without a reason, so a table always accounts for its scores.
 
-use std::ops::{Index, IndexMut, Range};
+use std::ops::Range;
 
 use base::Score;
 
-use crate::constraints::{ColocationIdx, Discovery, LocationIdx, TicketConstraintIdx};
-use crate::ids::{Idx, IndexVec};
+use crate::constraints::{ColocationIdx, LocationIdx, TicketConstraintIdx};
+use crate::ids::Idx;
 use crate::node_map::{NodeMap, NodeMask, Scores};
-use crate::observed::HistoryReason;
-use crate::{ClusterState, NodeIdx, ResourceIdx};
+use crate::observed::BanReason;
+use crate::{NodeIdx, ResourceIdx};
 
 /// Why a score has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ScoreReason {
-    /// The node's base score (S2).
+    /// The node is allowed by default.
     Base,
-    /// A bundle node runs the instance of its replica and nothing else (S2.3, I6.2, I6.3).
+    /// A bundle node runs the instance of its replica and nothing else.
     BundleNode,
-    History(HistoryReason),
-    /// A ticket that the resource needs is not granted, or is in standby (S6.2).
+    History(BanReason),
+    /// The resource is no longer configured.
+    Removed,
+    /// The resource is unmanaged, and active on the node.
+    Unmanaged,
+    /// A ticket that the resource needs is not granted, or is in standby.
     Ticket(TicketConstraintIdx),
-    /// The same for a ticket that only the promoted role needs (S6.3).
+    /// The same for a ticket that only the promoted role needs.
     PromotionTicket(TicketConstraintIdx),
-    /// The resource is locked to another node, which was shut down (S7.3).
+    /// The resource is locked to another node, which was shut down.
     ShutdownLock,
     Location(LocationIdx),
-    /// The node's health attributes (S5.2).
+    /// The node's health attributes.
     Health,
-    /// The resource is active on the node (S4.1).
+    /// The resource is active on the node.
     Stickiness,
-    /// This primitive has reached its migration threshold (F3.2).
-    Threshold(ResourceIdx),
-    /// Constraints with `resource-discovery=exclusive` name only other nodes (S8.2).
+    /// Constraints with `resource-discovery=exclusive` name only other nodes.
     ExclusiveDiscovery,
-    /// Connections, their launchers and fence devices cannot run on remote or guest nodes (S9.1).
+    /// Connections, their launchers and fence devices cannot run on remote or guest nodes.
     NeedsClusterNode,
-    /// It runs inside the node of this connection (S9.2).
+    /// It runs inside the node of this connection.
     InsideNode(ResourceIdx),
-    /// The placement of the colocation's primary (L3, L4).
+    /// The placement of the colocation's primary.
     Primary(ColocationIdx),
-    /// The preferences of the colocation's dependent and of its followers (L5).
+    /// The preferences of the colocation's dependent and of its followers.
     Dependent {
         colocation: ColocationIdx,
         /// The resource among those whose ban from the node is inherited.
         banned: Option<ResourceIdx>,
     },
-    /// The next role rules out running (P3.3) or promotion (I5.1).
-    NextRole,
-    /// The node has too little capacity left (P5.4).
+    /// The resource is interleaved with this clone or bundle and ordered after it, but it has no instance on the node.
+    Prerequisite(ResourceIdx),
+    /// `target-role` or a failure rules out the role.
+    RoleLimit,
+    /// The node has too little capacity left.
     Capacity,
-    /// Instances may not use a node that is not available (I3.1).
     NodeUnavailable,
-    /// This clone or bundle has no score or a negative one on the node (I3.1).
-    ParentExcluded(ResourceIdx),
-    /// The node has, or is reserved for, as many instances as it may have (I3.1).
+    /// The node has as many instances as it may have.
     NodeLimit,
-    /// The clone or bundle already has as many instances as it may have (I3.5).
+    /// The clone or bundle already has as many instances as it may have.
     TotalLimit,
-    /// The agent's promotion score (I4).
+    /// The agent's promotion score.
     AgentScore,
-    /// The agent has set no promotion score that counts (I4.2, I5.1).
+    /// The agent has set no promotion score that counts.
     NoAgentScore,
-    /// The bid of this instance for promotion (I5.3).
-    Bid(ResourceIdx),
 }
 
 /// One change of a score. `None` means that the node is absent from the table.
@@ -85,11 +84,6 @@ struct Change {
 pub struct ScoreTable {
     scores: Scores,
     changes: Vec<Change>,
-    /// How many of the changes precede the first decision.
-    initial_changes: usize,
-    /// For an absent node, the mode that its entry would start with.
-    pub(super) discovery: NodeMap<Discovery>,
-    pub(super) has_exclusive_discovery: bool,
 }
 
 impl ScoreTable {
@@ -106,23 +100,31 @@ impl ScoreTable {
         self.scores.entries().map(|(node, _)| node)
     }
 
-    /// Whether the node had an entry before the first decision.
-    pub fn was_allowed(&self, node: NodeIdx) -> bool {
-        self.changes[..self.initial_changes]
-            .iter()
-            .any(|change| change.nodes.contains(&(node.index() as u32)))
-    }
-
-    pub fn discovery(&self, node: NodeIdx) -> Discovery {
-        self.discovery.get(node)
-    }
-
     /// The steps that lead to the node's score.
     pub fn steps(&self, node: NodeIdx) -> impl Iterator<Item = ScoreStep> {
         let changes = self.changes.iter().filter(move |change| change.nodes.contains(&(node.index() as u32)));
         changes.scan(None, |score, &Change { to, reason, .. }| {
             Some(ScoreStep { reason, from: std::mem::replace(score, to), to })
         })
+    }
+
+    pub(crate) fn has_reason(&self, node: NodeIdx, reason: ScoreReason) -> bool {
+        self.steps(node).any(|step| step.reason == reason)
+    }
+
+    /// The scores of only these nodes.
+    pub(super) fn scores_on(&self, nodes: &NodeMask) -> Scores {
+        self.scores.combine(nodes, |score, is_listed| score.filter(|_| is_listed))
+    }
+
+    /// The nodes that no negative score rules out.
+    pub(super) fn domain(&self) -> NodeMask {
+        self.scores.map(|score| score >= Some(Score::ZERO))
+    }
+
+    /// Adds scores to the existing entries.
+    pub(super) fn adjust(&mut self, amounts: &Scores, reason: ScoreReason) {
+        self.update(amounts, reason, |score, amount| score + amount.unwrap_or_default());
     }
 
     /// Computes each score, and the reason for it, from the present score and the node's value in `values`.
@@ -153,10 +155,6 @@ impl ScoreTable {
         self.revise(values, |score, value| (score.map(|score| update(score, value)), reason));
     }
 
-    pub(super) fn replace(&mut self, scores: &Scores, reason: ScoreReason) {
-        self.revise(scores, |_, score| (score, reason));
-    }
-
     /// Adds scores, and creates the entries that are missing.
     pub(super) fn add(&mut self, amounts: &Scores, reason: ScoreReason) {
         self.revise(amounts, |score, amount| (sum(score, amount), reason));
@@ -176,84 +174,4 @@ impl ScoreTable {
 /// The sum of two scores, of which either may be missing.
 pub(super) fn sum(score: Option<Score>, amount: Option<Score>) -> Option<Score> {
     amount.map(|amount| score.unwrap_or_default() + amount).or(score)
-}
-
-/// The tables of all resources.
-#[derive(Debug, Clone)]
-pub struct ScoreTables {
-    tables: IndexVec<ResourceIdx, ScoreTable>,
-    /// The tables that may have changed since [`ScoreTables::drain_modified`].
-    modified: Vec<ResourceIdx>,
-}
-
-impl ScoreTables {
-    pub(super) fn filled(table: ScoreTable, count: usize) -> ScoreTables {
-        ScoreTables { tables: IndexVec::filled(table, count), modified: Vec::new() }
-    }
-
-    /// Adds a score on one node to a resource and all its descendants (S1.3).
-    pub(super) fn give(
-        &mut self,
-        state: &ClusterState,
-        resource: ResourceIdx,
-        node: NodeIdx,
-        score: Score,
-        reason: ScoreReason,
-    ) {
-        for part in state.config.subtree(resource) {
-            if self[part].score(node).is_none() && score != Score::MINUS_INFINITY {
-                self[part]
-                    .add(&Scores::single(node, Some(state.node_state(node).base_score)), ScoreReason::Base);
-            }
-            self[part].add(&Scores::single(node, Some(score)), reason);
-        }
-    }
-
-    pub(super) fn ban(
-        &mut self,
-        state: &ClusterState,
-        resource: ResourceIdx,
-        nodes: &NodeMask,
-        reason: ScoreReason,
-    ) {
-        let bans = nodes.map(|banned| banned.then_some(Score::MINUS_INFINITY));
-        for part in state.config.subtree(resource) {
-            self[part].add(&bans, reason);
-        }
-    }
-
-    pub(super) fn ban_everywhere(
-        &mut self,
-        state: &ClusterState,
-        resource: ResourceIdx,
-        reason: ScoreReason,
-    ) {
-        self.ban(state, resource, &NodeMask::uniform(state.config.nodes.len(), true), reason);
-    }
-
-    pub(super) fn begin_placement(&mut self) {
-        self.modified.clear();
-        for resource in self.tables.indices() {
-            self.tables[resource].initial_changes = self.tables[resource].changes.len();
-        }
-    }
-
-    pub(super) fn drain_modified(&mut self) -> impl Iterator<Item = ResourceIdx> {
-        self.modified.drain(..)
-    }
-}
-
-impl Index<ResourceIdx> for ScoreTables {
-    type Output = ScoreTable;
-
-    fn index(&self, resource: ResourceIdx) -> &ScoreTable {
-        &self.tables[resource]
-    }
-}
-
-impl IndexMut<ResourceIdx> for ScoreTables {
-    fn index_mut(&mut self, resource: ResourceIdx) -> &mut ScoreTable {
-        self.modified.push(resource);
-        &mut self.tables[resource]
-    }
 }

@@ -21,7 +21,7 @@ usage: scheduler-oracle [OPTIONS] suite [NAME…]
   --reference PROGRAM  the crm_simulate to compare with (target/pacemaker-3); not for the suite
   --candidate PROGRAM  the crm_simulate to judge (that of this source tree)
   --verbose            show all violations, also those of listed cases
-  --keep DIR           save each input that violates a demand, and its shuffled copy
+  --keep DIR           save each input that violates a demand, its shuffled copy and its states at rest
   --small              first remove what the violation does not need (slow); not for the suite";
 
 /// The elements that every CIB needs.
@@ -70,15 +70,23 @@ impl Args {
         print!("{}", tally.add(&case.name, &result));
 
         let Some(dir) = &self.keep else { return Ok(()) };
-        match result {
+        let mut verdict = match result {
             Ok(verdict) if verdict.violations.is_empty() => return Ok(()),
-            Ok(verdict) if self.small => case = self.minimized(case, reference, &verdict),
-            _ => {}
+            result => result.unwrap_or_default(),
+        };
+        if self.small && !verdict.violations.is_empty() {
+            case = self.minimized(case, reference, &verdict);
+            verdict = judge(&case, self.candidate(), reference).unwrap_or_default();
         }
 
         let name = case.name.replace('/', "-");
         let date = case.date.map(|date| format!("<!-- crm_simulate -t '{date}' -->\n")).unwrap_or_default();
         fs::create_dir_all(dir)?;
+        for (side, settled) in ["reference", "candidate"].into_iter().zip(verdict.settled) {
+            if let Some(cib) = settled {
+                fs::write(dir.join(format!("{name}.{side}.xml")), cib.to_pretty() + &date)?;
+            }
+        }
         fs::write(dir.join(format!("{name}.xml")), case.cib.to_pretty() + &date)?;
         fs::write(
             dir.join(format!("{name}.shuffled.xml")),

@@ -117,7 +117,11 @@ impl Status {
                         _,
                     )
                     | (_, Some((_, state)), [_, id, ..]) => status.read_state(without_number(id), state),
-                    ([_, "Clone", _, id, ..], None, [_, role, "[", nodes @ .., "]"]) => {
+                    (
+                        [_, "Clone", _, id, ..],
+                        None,
+                        [_, role, "[", nodes @ .., "]"] | [_, role, _, "[", nodes @ .., "]"],
+                    ) => {
                         let state = format!("{} {}", role.trim_end_matches(':'), nodes.join(" "));
                         for primitive in config.leaves(id) {
                             status.read_state(primitive, &state);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use xml::Document;
 
+use super::artefacts;
 use crate::random::{self, Clusters, Dice, Events, Pool, Start};
 use crate::simulator::{CLOCK_S, Simulator, portable};
 use crate::suite;
@@ -27,16 +28,17 @@ impl Case {
     /// # Errors
     /// If the file cannot be read or upgraded.
     pub fn from_file(path: &Path) -> Result<Case, Box<dyn Error>> {
-        let mut cib =
-            portable(Document::parse_bytes(&std::fs::read(path)?)?).ok_or("the CIB cannot be upgraded")?;
-        if cib.attr(cib.root(), "execution-date").is_none() {
+        let bytes = std::fs::read(path)?;
+        let text = String::from_utf8_lossy(&bytes);
+        // An input that was saved with `--keep` ends with its date.
+        let note = text.rsplit_once("<!-- crm_simulate -t '");
+        let date = note.and_then(|(_, rest)| rest.split('\'').next()).map(|date| &*date.to_string().leak());
+
+        let mut cib = portable(Document::parse_bytes(&bytes)?).ok_or("the CIB cannot be upgraded")?;
+        if date.is_none() && cib.attr(cib.root(), "execution-date").is_none() {
             cib.set_attr(cib.root(), "execution-date", &CLOCK_S.to_string());
         }
-        Ok(Case {
-            name: format!("files/{}", path.file_stem().unwrap_or_default().display()),
-            cib,
-            date: None,
-        })
+        Ok(Case { name: format!("files/{}", path.file_stem().unwrap_or_default().display()), cib, date })
     }
 }
 
@@ -86,6 +88,10 @@ impl Source {
         let date = Some(start.date);
         let mut dice = Dice::new(!seed);
         let mut next = portable(start.cib);
+        if let Some(cib) = &mut next {
+            artefacts::merge_numbered_histories(cib);
+            artefacts::disambiguate(cib);
+        }
         for step in 0..STEPS {
             let Some(mut cib) = next.take() else { break };
             let mut events = match self {
@@ -99,9 +105,13 @@ impl Source {
             events.date = date;
             let Some(mut cib) = portable(cib) else { break };
 
-            if let Ok(output) = reference.run(&cib, &events) {
+            if let Ok(mut output) = reference.run(&cib, &events) {
+                artefacts::remove(&cib, &mut output.next);
                 if events.injections.any() {
-                    cib = Arc::unwrap_or_clone(output.input);
+                    let before = std::mem::replace(&mut cib, Arc::unwrap_or_clone(output.input));
+                    artefacts::remove(&before, &mut cib);
+                    artefacts::add_digests(&mut cib);
+                    artefacts::add_digests(&mut output.next);
                 }
                 next = Some(output.next);
             }

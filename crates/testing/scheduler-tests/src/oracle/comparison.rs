@@ -18,6 +18,20 @@ fn names_where(graph: &Graph, is_wanted: impl Fn(&Action) -> bool) -> Vec<String
     graph.actions.iter().filter(|(_, action)| is_wanted(action)).map(|(name, _)| name.clone()).collect()
 }
 
+/// A guest may count as fenced if the reference takes it down with its host. A reload may precede a demotion, although the
+/// reference overlooks the changed parameters then.
+fn is_permitted_addition(theirs: &Graph, action: &Action) -> bool {
+    let Action { task, resource, node, .. } = action;
+    let mut planned = theirs.actions.values();
+    let is_justified = match task.as_str() {
+        "fence" => planned
+            .any(|other| other.task == "fence" && other.attributes.contains_key(&format!("node {node}/id"))),
+        "reload-agent" => planned.any(|other| other.is("demote", resource, node)),
+        _ => false,
+    };
+    is_justified && !theirs.actions.values().any(|other| other.is(task, resource, node))
+}
+
 pub fn facts(theirs: &Answer, ours: &Answer) -> Vec<String> {
     let mut found = difference(&theirs.before.lines, &ours.before.lines);
     found.extend(difference(&theirs.graph.settings, &ours.graph.settings));
@@ -36,7 +50,9 @@ pub fn facts(theirs: &Answer, ours: &Answer) -> Vec<String> {
         |action: &Action| has_same_changes || matches!(action.task.as_str(), "fence" | "unfence");
     found.extend(difference(
         &names_where(&theirs.graph, is_determined),
-        &names_where(&ours.graph, is_determined),
+        &names_where(&ours.graph, |action| {
+            is_determined(action) && !is_permitted_addition(&theirs.graph, action)
+        }),
     ));
 
     for (name, expected) in &theirs.graph.actions {
@@ -85,7 +101,9 @@ fn lost_orderings<'a>(
     let mut swapped = Vec::new();
     for (first, then) in &lost {
         let [one, other] = [first, then].map(|name| &new.actions[*name]);
-        if one.is(&other.task, &other.resource, &one.node) && one.follows(other) && is_in_ordered_clone(one) {
+        let [clone, other_clone] = [one, other].map(|action| config.top(&action.resource).map(id));
+        let are_peers = clone == other_clone && one.task == other.task && one.node != other.node;
+        if are_peers && one.follows(other) && is_in_ordered_clone(one) {
             swapped.push((*first, *then));
         }
     }
@@ -205,6 +223,9 @@ pub fn node(config: &Configuration<'_>, theirs: &Answer, ours: &Answer) -> Vec<S
         colocated.extend(named);
     }
 
+    // The `container` meta attribute implies a colocation.
+    colocated.extend(config.resources.keys().filter_map(|resource| config.meta(resource, "container")));
+
     for (table, is_promotion) in [(&theirs.scores, false), (&theirs.promotion_scores, true)] {
         for (resource, scores) in table.iter().filter(|(resource, _)| config.is_ordinary(resource)) {
             let Some(top) = config.top(resource) else { continue };
@@ -241,14 +262,19 @@ pub fn node(config: &Configuration<'_>, theirs: &Answer, ours: &Answer) -> Vec<S
 }
 
 /// Equal decisions must be reported in equal words.
-pub fn format(theirs: &Answer, ours: &Answer) -> Vec<String> {
+pub fn format(course: &Course, ours: &Answer) -> Vec<String> {
+    let theirs = &course.first;
     let has_stall = !theirs.graph.stalled.is_empty() || !ours.graph.stalled.is_empty();
     if has_stall || theirs.graph.names() != ours.graph.names() {
         return Vec::new();
     }
 
     let mut found = difference(&changes(theirs), &changes(ours));
-    if theirs.before.lines == ours.before.lines {
+    // The reference's revised status includes the artefacts of its simulation. Its next transition begins without them.
+    let is_next_status = course.answers().nth(1).is_some_and(|next| {
+        next.before.lines.iter().filter(|line| !line.contains("DISABLED")).eq(&ours.after.lines)
+    });
+    if theirs.before.lines == ours.before.lines && !is_next_status {
         found.extend(difference(&theirs.after.lines, &ours.after.lines));
     }
     found.extend(theirs.capacities.difference(&ours.capacities).map(|line| format!("- {line}")));
@@ -289,6 +315,27 @@ pub fn invariance(config: &Configuration<'_>, plain: &Graph, shuffled: &Graph) -
         [lost_orderings(config, plain, shuffled), lost_orderings(config, shuffled, plain)].concat()
     {
         found.push(format!("'{then}' waits for '{first}' in only one order of the input"));
+    }
+    found
+}
+
+/// What speaks against the reference in a case. An exception needs such a reason.
+pub fn faults_of_reference(config: &Configuration<'_>, theirs: &Course, ours: &Course) -> Vec<String> {
+    let mut found: Vec<_> =
+        theirs.answers().flat_map(|answer| super::safety::violations(config, answer)).collect();
+    if let Some(name) = theirs.answers().find_map(|answer| answer.graph.stalled.first()) {
+        found.push(format!("stalls before '{name}'"));
+    }
+    match theirs.rest {
+        Some(_) => found.extend(super::validity::violations(config, theirs.last())),
+        None => found.push(format!("never rests: {}", theirs.last().graph.names().join(", "))),
+    }
+
+    let provided = services(&theirs.last().after);
+    for (key @ (resource, role), count) in services(&ours.last().after) {
+        if provided.get(&key).copied().unwrap_or(0) < count {
+            found.push(format!("has fewer {role} instances of {resource}"));
+        }
     }
     found
 }

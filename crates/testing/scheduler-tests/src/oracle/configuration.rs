@@ -39,6 +39,31 @@ impl<'a> Configuration<'a> {
         self.section(section).into_iter().flat_map(|list| list.children_named(kind)).collect()
     }
 
+    /// The constraints of a kind that a scheduler has to obey.
+    pub fn valid_constraints(&self, kind: &'a str) -> Vec<Element<'a>> {
+        let mut all = self.entries("constraints", kind);
+        all.retain(|constraint| !self.names_part_of_clone(*constraint));
+        all
+    }
+
+    /// Whether a name is that of a cloned group, or of a primitive in a unique clone.
+    fn is_ambiguous_part(&self, name: &str) -> bool {
+        let is_unique = match self.meta(name, "globally-unique") {
+            Some(text) => base::is_true(text),
+            None => !matches!(self.meta(name, "clone-node-max"), None | Some("0" | "1")),
+        };
+        self.top(name).is_some_and(|top| top.name() == "clone" && id(top) != name)
+            && (is_unique || self.resources[name].name() == "group")
+    }
+
+    /// Such a constraint is invalid. It is ignored with an error, because it has to name the clone.
+    fn names_part_of_clone(&self, constraint: Element<'a>) -> bool {
+        let direct =
+            ["rsc", "with-rsc", "first", "then"].into_iter().filter_map(|name| constraint.attr(name));
+        let in_sets = constraint.children_named("resource_set").flat_map(Element::children).map(id);
+        direct.chain(in_sets).any(|name| self.is_ambiguous_part(name))
+    }
+
     pub fn option(&self, name: &str) -> Option<&'a str> {
         value(self.section("crm_config")?, "cluster_property_set", name)
     }
@@ -142,7 +167,7 @@ impl<'a> Configuration<'a> {
     /// The colocations by node name that have this score.
     pub fn colocations(&self, wanted: Score) -> Vec<Relation<'a>> {
         let mut all = if wanted == Score::INFINITY { self.within_groups("collocated") } else { Vec::new() };
-        for constraint in self.entries("constraints", "rsc_colocation") {
+        for constraint in self.valid_constraints("rsc_colocation") {
             if score(constraint) == Some(wanted) && constraint.attr("node-attribute").is_none() {
                 all.extend(relations(constraint, ["rsc", "rsc-role"], ["with-rsc", "with-rsc-role"]));
             }
@@ -153,7 +178,7 @@ impl<'a> Configuration<'a> {
     /// The mandatory, symmetrical orderings of starts and promotions.
     pub fn orderings(&self) -> Vec<Relation<'a>> {
         let mut all = self.within_groups("ordered");
-        for constraint in self.entries("constraints", "rsc_order") {
+        for constraint in self.valid_constraints("rsc_order") {
             if matches!(constraint.attr("kind"), None | Some("Mandatory"))
                 && score(constraint).is_none_or(|score| score > Score::ZERO)
                 && constraint.attr("symmetrical").is_none_or(base::is_true)

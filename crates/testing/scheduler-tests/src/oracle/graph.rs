@@ -159,6 +159,7 @@ fn attributes(action: Element<'_>) -> BTreeMap<String, String> {
             let value = match (element.name(), name) {
                 (_, "crm_feature_set") | ("rsc_op" | "crm_event" | "pseudo_event", "id") => continue,
                 (_, "internal_operation_key") | ("primitive", "long-id") if !is_unique => continue,
+                ("rsc_op" | "crm_event", "operation_key") if !is_unique => key_without_number(value),
                 (_, "CRM_meta_clone") if !is_unique => "a number".to_string(),
                 (_, "CRM_meta_digests_all" | "CRM_meta_digests_secure") => {
                     sorted(value.split(',').map(str::to_string))
@@ -185,6 +186,14 @@ fn attributes(action: Element<'_>) -> BTreeMap<String, String> {
         }
     }
     all
+}
+
+/// `db_start_0` for `db:1_start_0`.
+fn key_without_number(key: &str) -> String {
+    match key.rsplit_once(':') {
+        Some((name, rest)) => format!("{name}{}", rest.trim_start_matches(|c: char| c.is_ascii_digit())),
+        None => key.to_string(),
+    }
 }
 
 fn sorted(words: impl Iterator<Item = String>) -> String {

@@ -4,6 +4,7 @@
 //! cannot hide itself.
 
 mod answer;
+mod artefacts;
 mod cases;
 mod comparison;
 mod configuration;
@@ -58,8 +59,12 @@ pub struct Verdict {
     pub violations: BTreeSet<(Demand, String)>,
     /// The real actions that only one side has in the first transition. They are no violation by themselves.
     pub other_actions: Vec<String>,
+    /// If there are violations, what the reference itself does wrong.
+    pub faults_of_reference: Vec<String>,
     /// The candidate came to rest, so its final state was judged.
     pub has_settled: bool,
+    /// The CIBs at which the reference and the candidate came to rest.
+    pub settled: [Option<Document>; 2],
 }
 
 impl Verdict {
@@ -90,7 +95,7 @@ pub fn judge(case: &Case, candidate: &dyn Simulator, reference: &Reference<'_>) 
     Ok(trial.verdict(candidate, reference, &theirs).unwrap_or_else(|error| Verdict {
         violations: [(Demand::Answer, error)].into(),
         other_actions: vec!["no answer".to_string()],
-        has_settled: false,
+        ..Verdict::default()
     }))
 }
 
@@ -125,7 +130,7 @@ impl Trial<'_> {
         verdict.add(Demand::Ordering, comparison::ordering(config, &theirs.first.graph, &ours.first.graph));
         verdict.add(Demand::Outcome, comparison::outcome(theirs, &ours));
         verdict.add(Demand::Node, comparison::node(config, &theirs.first, &ours.first));
-        verdict.add(Demand::Format, comparison::format(&theirs.first, &ours.first));
+        verdict.add(Demand::Format, comparison::format(theirs, &ours.first));
 
         for answer in ours.answers() {
             verdict.add(Demand::Validity, safety::violations(config, answer));
@@ -151,6 +156,10 @@ impl Trial<'_> {
         }
 
         verdict.add(Demand::Invariance, self.invariance(candidate, &ours.first)?);
+        if !verdict.violations.is_empty() && matches!(reference, Reference::Simulator(_)) {
+            verdict.faults_of_reference = comparison::faults_of_reference(config, theirs, &ours);
+        }
+        verdict.settled = [theirs.rest.clone(), ours.rest];
         Ok(verdict)
     }
 

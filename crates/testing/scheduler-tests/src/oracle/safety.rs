@@ -78,6 +78,16 @@ fn has_left(config: &Configuration<'_>, answer: &Answer, action: &Action, node: 
         return true;
     }
 
+    // A probe that finds the resource active aborts the transition.
+    let proves_absence = |other: &&Action| {
+        other.is("monitor", resource, node)
+            && !other.attributes.contains_key("CRM_meta_interval")
+            && other.attributes.get("CRM_meta_op_target_rc").is_some_and(|code| code == "7")
+    };
+    if answer.graph.actions.values().filter(proves_absence).any(|probe| action.follows(probe)) {
+        return true;
+    }
+
     // The status shows all members of a group as promoted while its first member is.
     let is_first = config.top(resource).is_some_and(|top| config.leaves(id(top)).first() == Some(&resource));
     if action.task == "promote" && !is_first && !answer.graph.actions.values().any(|other| ends(&other)) {
@@ -106,7 +116,7 @@ pub fn missing_tickets<'a>(
     resource: &str,
     is_promoted: bool,
 ) -> Vec<Element<'a>> {
-    let mut constraints = config.entries("constraints", "rsc_ticket");
+    let mut constraints = config.valid_constraints("rsc_ticket");
     constraints.retain(|constraint| {
         let state =
             config.cib.path(&["status", "tickets"]).and_then(|list| list.find_id(constraint.attr("ticket")?));

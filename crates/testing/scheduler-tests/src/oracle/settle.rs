@@ -4,7 +4,7 @@ use xml::{Document, Element, NodeId};
 
 use super::answer::Answer;
 use super::graph::{self, parameter};
-use super::{Trial, without_number};
+use super::{Trial, artefacts, without_number};
 use crate::random::set_pair;
 use crate::simulator::{CLOCK_S, Output, Simulator};
 
@@ -60,6 +60,7 @@ impl Course {
 /// The next CIB, with the effects that a live cluster records and `crm_simulate` does not.
 fn completed(output: Output, answer: &Answer) -> Document {
     let mut cib = output.next;
+    artefacts::remove(&output.input, &mut cib);
     for action in graph::elements(&output.graph) {
         if !graph::name(action).is_some_and(|name| answer.graph.actions.contains_key(&name)) {
             continue;
@@ -73,7 +74,7 @@ fn completed(output: Output, answer: &Answer) -> Document {
         if let Some(state) = node_state(&cib, "uname", action.attr("on_node")) {
             match action.child("primitive").and_then(|primitive| primitive.attr("id")) {
                 Some(resource) => complete_on_resource(&mut cib, state, resource, action),
-                None => complete_on_node(&mut cib, state, action),
+                None => complete_on_node(&mut cib, state, action, answer),
             }
         }
     }
@@ -85,7 +86,12 @@ fn node_state(cib: &Document, key: &str, value: Option<&str>) -> Option<NodeId> 
     states.find(|state| state.attr(key) == value).map(Element::id)
 }
 
-fn complete_on_node(cib: &mut Document, state: NodeId, action: Element<'_>) {
+fn complete_on_node(cib: &mut Document, state: NodeId, action: Element<'_>, answer: &Answer) {
+    let reconnects = answer
+        .graph
+        .actions
+        .values()
+        .any(|other| other.task == "start" && Some(other.resource.as_str()) == action.attr("on_node"));
     match graph::task(action) {
         "do_shutdown" => {
             for child in cib.child_elements(state) {
@@ -95,6 +101,12 @@ fn complete_on_node(cib: &mut Document, state: NodeId, action: Element<'_>) {
                 [("in_ccm", "false"), ("crmd", "offline"), ("join", "down"), ("expected", "down")]
             {
                 cib.set_attr(state, name, value);
+            }
+        }
+        // The controller erases the history of a fenced guest.
+        "fence" if action.name() == "pseudo_event" && !reconnects => {
+            if let Some(histories) = cib.child(state, "lrm") {
+                cib.remove(histories);
             }
         }
         "unfence" => {

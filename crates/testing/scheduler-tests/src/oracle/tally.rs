@@ -71,6 +71,7 @@ impl Tally {
             return String::new();
         }
 
+        sections.insert("reference".to_string(), verdict.faults_of_reference.iter().collect());
         let mut text = format!("{label} {case} {}\n", Vec::from_iter(failed.iter().cloned()).join(" "));
         for demand in known.difference(&failed) {
             let _ = writeln!(text, "  {demand}: holds now; remove it from known-failures.txt");

@@ -11,12 +11,29 @@ pub fn violations(config: &Configuration<'_>, rest: &Answer) -> Vec<String> {
     let status = &rest.before;
     // A cluster that waits for a fencing, is frozen or has an ordering loop cannot correct its state.
     let is_frozen = !config.has_quorum() && !matches!(config.option("no-quorum-policy"), None | Some("stop"));
-    if status.has_unclean_node || is_frozen || !rest.graph.stalled.is_empty() {
+    // Nothing is managed while fencing is enabled without a device.
+    let lacks_device = config.has_fencing()
+        && config
+            .cib
+            .path(&["configuration", "resources"])
+            .is_some_and(|all| all.descendants().all(|element| element.attr("class") != Some("stonith")));
+    if status.has_unclean_node || lacks_device || is_frozen || !rest.graph.stalled.is_empty() {
         return Vec::new();
     }
 
     // Neither can it stop what a resource outside its control depends on.
-    let excused = config.related(&status.frozen);
+    let mut frozen = status.frozen.clone();
+    for constraint in config.entries("constraints", "rsc_ticket") {
+        // The status does not show that a lost ticket has frozen a resource.
+        let ticket =
+            config.cib.path(&["status", "tickets"]).and_then(|list| list.find_id(constraint.attr("ticket")?));
+        if constraint.attr("loss-policy") == Some("freeze")
+            && !ticket.and_then(|ticket| ticket.attr("granted")).is_some_and(base::is_true)
+        {
+            frozen.extend(config.named_by(constraint).into_iter().map(str::to_string));
+        }
+    }
+    let excused = config.related(&frozen);
     let is_judged =
         |instance: &&Instance| config.top(&instance.resource).is_some_and(|top| !excused.contains(id(top)));
     let mut check = Check {
@@ -70,7 +87,7 @@ impl<'a> Check<'a> {
     }
 
     fn bans(&mut self) {
-        for constraint in self.config.entries("constraints", "rsc_location") {
+        for constraint in self.config.valid_constraints("rsc_location") {
             let condition = constraint.child("rule").unwrap_or(constraint);
             let role = means_promoted(condition.attr("role").or(constraint.attr("role")));
             let Some(subject) = constraint.attr("rsc").zip(role) else { continue };

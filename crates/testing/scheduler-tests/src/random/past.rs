@@ -165,7 +165,7 @@ fn operations(doc: &mut Document, dice: &mut Dice, state: NodeId, history: NodeI
             doc.set_attr(op, name, value);
         }
         let others: [(usize, &str, &str); 8] = [
-            (50, "on_node", &node),
+            (100, "on_node", &node),
             (
                 12,
                 "op-digest",

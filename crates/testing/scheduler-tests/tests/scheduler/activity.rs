@@ -45,7 +45,7 @@ fn the_activity_of_a_history_agrees_with_the_scheduler() {
                         active.is_some_and(|one| one.role != Role::Promoted || one.active_on.len() > 1)
                     }
                     Activity::Promoted => active.is_some_and(|one| one.role == Role::Promoted),
-                    // Only the configuration can excuse a failure (H4.3, F4.2).
+                    // Only the configuration can excuse a failure.
                     Activity::Failed | Activity::StopFailed => {
                         active.is_some()
                             || state.resources().any(|(resource, own)| {

@@ -6,13 +6,23 @@ use scheduler_tests::simulator::{Builtin, Program};
 use scheduler_tests::suite;
 
 /// Seeds of `incidents` that have found a bug.
-const ONCE_DIFFERENT: [u64; 14] = [
+const ONCE_DIFFERENT: &[u64] = &[
     1003, 3645, 4214, // A stop did not wait for probes.
     1514, // A guest that is being recovered got no `clear_failcount`.
     1539, 4075, // The transition stalled.
     800,  // An instance stayed blocked, so nothing was ordered through its stop.
     2640, 3793, 4487, 4494, // Other dependents were stopped.
     969, 2388, 3842, // A bundle in a colocation loop had other actions.
+    289, 1666, 2248, 2326, // Other remote or guest nodes were fenced.
+    546, 911, 932, 1374, 1758, 1863, // Other nodes were unfenced.
+    141, 490, 651, 816, 1879, 2244, // An ordering was lost.
+    728, 1238, // A mandatory constraint did not hold.
+    3422, // A unique primitive in a bundle never came to rest.
+    1296, // The order of the status section decided about an orphan.
+    278, 1248, 1597, // An unfinished migration was misread.
+    924, 966, 1361, 1966, 2851, // Another node was chosen.
+    99, 1010, 1022, 1640, 2460, // A failure, limit or ticket had another effect.
+    114, 415, 607, 726, 1111, // Monitors, notifications or the status differed.
 ];
 
 #[test]
@@ -44,7 +54,10 @@ fn assert_holds(source: &Source, seeds: impl Iterator<Item = u64>) {
 fn the_oracle_holds_on_changed_inputs_of_the_suite() {
     let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
     let inputs = inputs(&dir.join("xml")).expect("the suite is readable");
-    assert_holds(&Source::Incidents(Clusters::new(inputs.clone())), (1..=30).chain(ONCE_DIFFERENT));
+    assert_holds(
+        &Source::Incidents(Clusters::new(inputs.clone())),
+        (1..=30).chain(ONCE_DIFFERENT.iter().copied()),
+    );
     assert_holds(&Source::Mutated(Pool::new(inputs)), 1..=8);
 }
 

@@ -9,23 +9,23 @@ fn check(cases: &Cases) -> Findings {
     for (case, cib) in cases {
         let schedule = decide(cib.clone());
         let state = &schedule.state;
-        let table = schedule.actions();
+        let table = &schedule.graph.actions;
         for answer in explain_all(&schedule) {
             let index = state.config.resource_with_id(&answer.resource);
-            for action in schedule.graph.synapses().map(|synapse| synapse.action) {
-                if table[action].resource != index || table[action].is_pseudo() {
+            for action in table.indices() {
+                if table[action].resource != index || table[action].is_pseudo {
                     continue;
                 }
                 let node = table[action].node.map(|node| state.node_name(node));
                 let listed = answer
                     .actions
                     .iter()
-                    .find(|listed| listed.task == table.task(action) && Some(listed.node.as_str()) == node);
+                    .find(|listed| listed.task == table[action].task() && Some(listed.node.as_str()) == node);
                 findings.check(listed.is_some_and(|listed| is_specific(&listed.cause.kind)), || {
                     format!(
                         "{case}: {}: {:?}: {:?}",
                         schedule.label(action),
-                        table[action].cause,
+                        table[action].work,
                         listed.map(|listed| listed.cause.to_string())
                     )
                 });

@@ -60,8 +60,7 @@ impl<'a> Relations<'a> {
 fn named(kind: &ReasonKind) -> Vec<&str> {
     match kind {
         ReasonKind::Colocation(colocation) => vec![&colocation.dependent, &colocation.primary],
-        ReasonKind::ParentExcluded { resource }
-        | ReasonKind::Dependent { resource, .. }
+        ReasonKind::Dependent { resource, .. }
         | ReasonKind::InheritedBan { resource, .. }
         | ReasonKind::OrderedAfter { resource }
         | ReasonKind::OrderedAfterDisabled { resource }

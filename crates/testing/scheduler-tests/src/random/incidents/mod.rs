@@ -47,6 +47,7 @@ impl Clusters {
 
 /// Applies one to five mutations, and chooses the actions that fail in the resulting transition.
 pub fn happen(cib: &mut Document, dice: &mut Dice) -> Events {
+    age_records(cib);
     replace_real_times(cib);
     let weighted = status::MUTATIONS.iter().chain(configuration::MUTATIONS);
     let mutations: Vec<Mutation> =
@@ -73,8 +74,51 @@ pub fn happen(cib: &mut Document, dice: &mut Dice) -> Events {
     events
 }
 
+/// Moves the results of earlier steps into the past, so that a recovery is not older than the failure that has caused it.
+fn age_records(cib: &mut Document) {
+    const STEP_S: i64 = 200;
+    for record in elements(cib, "lrm_rsc_op") {
+        let time_s = cib.attr(record, "last-rc-change").and_then(|text| text.parse::<i64>().ok());
+        if let Some(time_s) = time_s.filter(|time_s| (NOW_S - 10 * STEP_S..=NOW_S).contains(time_s)) {
+            cib.set_attr(record, "last-rc-change", &(time_s - STEP_S).to_string());
+        }
+    }
+}
+
 /// A simulated execution records the time of the clock, which would make the next input differ from run to run.
 fn replace_real_times(cib: &mut Document) {
+    // Only their times order the results of one recurring operation.
+    let time_s =
+        |record: xml::Element<'_>| record.attr("last-rc-change").and_then(|text| text.parse::<i64>().ok());
+    let mut superseded = elements(cib, "lrm_rsc_op");
+    superseded.retain(|record| {
+        let record = cib.element(*record);
+        let mut others = record.parent().into_iter().flat_map(xml::Element::children);
+        time_s(record) > Some(NOW_S)
+            && others.any(|other| {
+                other.attr("call-id") == record.attr("call-id") && time_s(other) > time_s(record)
+            })
+    });
+    // The same holds for a failed migration and the later results on its target.
+    let all = || cib.root_element().descendants();
+    for departure in all().filter(|record| {
+        record.attr("operation") == Some("migrate_to") && record.attr("rc-code") == Some("1")
+    }) {
+        let is_on_target = |other: &xml::Element<'_>| {
+            let [own, theirs] =
+                [departure, *other].map(|record| record.parent().and_then(|history| history.attr("id")));
+            own == theirs && other.attr("on_node") == departure.attr("migrate_target")
+        };
+        if time_s(departure) > Some(NOW_S)
+            && all().filter(is_on_target).any(|other| time_s(other) > time_s(departure))
+        {
+            superseded.push(departure.id());
+        }
+    }
+    for record in superseded {
+        cib.set_attr(record, "last-rc-change", &(NOW_S - 101).to_string());
+    }
+
     for (element, name) in [("lrm_rsc_op", "last-rc-change"), ("nvpair", "value")] {
         for id in elements(cib, element) {
             if cib.attr(id, name).and_then(|value| value.parse().ok()) > Some(NOW_S) {

@@ -141,6 +141,12 @@ fn state_of(editor: &Editor<'_>, entry: NodeId) -> Option<NodeId> {
 fn record(editor: &mut Editor<'_>, entry: NodeId, task: &str, outcome: Outcome) -> Option<Vec<NodeId>> {
     let state = state_of(editor, entry)?;
     let resource = editor.attr(entry, "id");
+    // Only a stop follows a departure. It ends the monitors, and a probe runs only after the history has been erased.
+    let newest = editor.cib.element(entry).children().max_by_key(|record| call_id(*record))?;
+    if newest.attr("operation") == Some("migrate_to") && matches!(task, "monitor" | "probe" | "migrate_to") {
+        return None;
+    }
+
     // The digests come from an earlier record, so that the definition does not appear to have changed.
     let mut earlier = editor.cib.element(entry).children();
     let model = earlier.find(|record| (record.attr("interval") != Some("0")) == (task == "monitor"))?.id();
@@ -224,9 +230,20 @@ fn failure(editor: &mut Editor<'_>, path: &str) -> Option<()> {
     Some(())
 }
 
+/// The clone or bundle that contains the primitive of a history entry.
+fn collective_of(editor: &Editor<'_>, entry: NodeId) -> Option<NodeId> {
+    let name = editor.cib.attr(entry, "id")?.split(':').next();
+    let mut collectives =
+        editor.cib.root_element().descendants().filter(|one| matches!(one.name(), "clone" | "bundle"));
+    collectives.find(|one| one.descendants().any(|part| part.attr("id") == name)).map(Element::id)
+}
+
 fn pending(editor: &mut Editor<'_>) -> Option<()> {
     let task = editor.choose(&["start", "stop", "monitor", "probe", "promote", "demote"]);
     let entry = entry(editor, ENTRIES, !matches!(task, "start" | "probe"))?;
+    if matches!(task, "promote" | "demote") {
+        collective_of(editor, entry).filter(|clone| editor.is_promotable(*clone))?;
+    }
     record(editor, entry, task, PENDING).map(drop)
 }
 
@@ -239,7 +256,7 @@ fn discovered(editor: &mut Editor<'_>) -> Option<()> {
 fn stopped(editor: &mut Editor<'_>) -> Option<()> {
     let entry = entry(editor, ENTRIES, true)?;
     record(editor, entry, "stop", SUCCESS)?;
-    if editor.dice.chance(30) {
+    if editor.dice.chance(30) && collective_of(editor, entry).is_none() {
         editor.set(entry, &[("shutdown-lock", &ago(20))]);
         editor.option("shutdown-lock", &["true"])?;
     }

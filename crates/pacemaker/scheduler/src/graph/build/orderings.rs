@@ -1,0 +1,153 @@
+//! The edges that constraints and capacity call for.
+
+use std::collections::BTreeSet;
+
+use base::Score;
+
+use super::{Action, ActionIdx, Draft, Strength, Work};
+use crate::config::PlacementStrategy;
+use crate::constraints::OrderingKind;
+use crate::ids::IndexVec;
+use crate::plan::{Access, Phase, Step};
+use crate::{NodeIdx, ResourceIdx, Role};
+
+pub(super) fn add(draft: &mut Draft<'_>) {
+    let config = &draft.state.config;
+    let fenced = config
+        .nodes
+        .indices()
+        .filter(|node| draft.plan.access(*node).is_fenced() && config.nodes[*node].is_guest());
+    let fencers: BTreeSet<_> = fenced
+        .flat_map(|node| [config.node_launcher(node), config.nodes[node].connection])
+        .flatten()
+        .map(|resource| config.top(resource))
+        .collect();
+
+    for ordering in &draft.plan.orderings {
+        let then = ordering.then_phase.of(ordering.then);
+        let strength =
+            if ordering.kind == OrderingKind::Mandatory { Strength::Required } else { Strength::Preferred };
+        for first in ordering.first.iter().map(|first| ordering.first_phase.of(*first)) {
+            draft.order_steps(first, then, strength);
+            order_migrations(draft, first, then, strength);
+            // What a start would wait for also precedes the promotion of an instance that is running already.
+            if then.phase == Phase::Start && !draft.spans.contains_key(&then) {
+                draft.order_steps(first, Phase::Promote.of(then.resource), Strength::Speculative);
+            }
+            if ordering.is_symmetrical {
+                // An optional ordering protects the start above all. What runs in a fenced guest stops only with the launcher.
+                let gives_way = strength != Strength::Required
+                    || is_already_lost(draft, first.resource)
+                    || (fencers.contains(&draft.state.config.top(first.resource))
+                        && !draft.state.resource(then.resource).is_connection);
+                draft.order_steps(
+                    then.inverse(),
+                    first.inverse(),
+                    if gives_way { Strength::Helpful } else { strength },
+                );
+            }
+        }
+    }
+    separate(draft);
+    if draft.state.config.options.placement_strategy != PlacementStrategy::Default {
+        release_capacity(draft);
+    }
+}
+
+/// A fenced resource or a broken connection serves no dependent any more, and a dependent on a remote node may need its
+/// recovery in order to stop.
+fn is_already_lost(draft: &Draft<'_>, resource: ResourceIdx) -> bool {
+    let Draft { state, plan, .. } = *draft;
+    let nodes = &state.resource_state(resource).active_on;
+    let mut remotes =
+        state.config.members(&resource).iter().filter_map(|member| state.resource(*member).remote_node);
+    nodes.iter().all(|node| plan.access(*node).is_fenced())
+        || remotes.any(|node| *plan.access(node) == Access::Reconnect)
+}
+
+/// A resource is on its new node with its `migrate_from`.
+fn order_migrations(draft: &mut Draft<'_>, first: Step, then: Step, strength: Strength) {
+    if first.resource == then.resource
+        || [first, then]
+            .iter()
+            .any(|step| step.phase != Phase::Start || !draft.spans.contains_key(&step.inverse()))
+    {
+        return;
+    }
+    let halves = |resource: ResourceIdx| -> Vec<ActionIdx> {
+        let is_half = |action: &Action| matches!(action.work, Work::MigrateTo(_) | Work::MigrateFrom(_));
+        draft
+            .state
+            .config
+            .primitives(resource)
+            .flat_map(|primitive| draft.select(primitive, is_half))
+            .collect()
+    };
+    let [earlier, later] = [first.resource, then.resource].map(halves);
+    draft.order(&earlier, &later, strength);
+}
+
+/// Resources that must be apart must not meet during the transition either.
+fn separate(draft: &mut Draft<'_>) {
+    let entering = |role| match role {
+        Some(Role::Promoted) => &[Phase::Promote][..],
+        Some(Role::Unpromoted) => &[Phase::Start, Phase::Demote],
+        _ => &[Phase::Start],
+    };
+    for colocation in
+        draft.placement.colocations.iter().filter(|colocation| colocation.score == Score::MINUS_INFINITY)
+    {
+        for dependent in
+            entering(colocation.dependent_role).iter().map(|phase| phase.of(colocation.dependent))
+        {
+            for primary in entering(colocation.primary_role).iter().map(|phase| phase.of(colocation.primary))
+            {
+                make_way(draft, dependent.inverse(), primary, colocation.is_by_node());
+                make_way(draft, primary.inverse(), dependent, colocation.is_by_node());
+            }
+        }
+    }
+}
+
+/// One resource arrives only where the other is known to be gone.
+fn make_way(draft: &mut Draft<'_>, leaving: Step, arriving: Step, is_by_node: bool) {
+    for then in draft.entries(arriving) {
+        let shares_node = |first: &ActionIdx| {
+            draft.actions[*first]
+                .node
+                .zip(draft.actions[then].node)
+                .is_none_or(|(one, other)| one == other || !is_by_node)
+        };
+        let probes: Vec<_> = draft
+            .state
+            .config
+            .primitives(leaving.resource)
+            .flat_map(|primitive| draft.probes(primitive))
+            .filter(shares_node)
+            .collect();
+        draft.order(&probes, &[then], Strength::Helpful);
+        draft.order(&draft.exits(leaving), &[then], Strength::Preferred);
+    }
+}
+
+/// A node has room for what arrives only after the departures.
+fn release_capacity(draft: &mut Draft<'_>) {
+    let mut stops: IndexVec<NodeIdx, Vec<ActionIdx>> =
+        IndexVec::filled(Vec::new(), draft.state.config.nodes.len());
+    let mut starts = stops.clone();
+    for (index, action) in draft.actions.enumerate() {
+        let Some((primitive, node)) = action.resource.zip(action.node) else { continue };
+        match action.work {
+            _ if draft.state.resource(primitive).utilization.is_empty() => {}
+            Work::Role(Phase::Stop) => stops[node].push(index),
+            Work::Role(Phase::Start) => starts[node].push(index),
+            _ => {}
+        }
+    }
+    for node in stops.indices().filter(|node| !stops[*node].is_empty() && !starts[*node].is_empty()) {
+        let vacated =
+            draft.push(Action { work: Work::Vacated, resource: None, node: Some(node), is_pseudo: true });
+        draft.require(&stops[node], &[vacated]);
+        draft.order(&[vacated], &starts[node], Strength::Helpful);
+    }
+}

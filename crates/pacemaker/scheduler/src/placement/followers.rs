@@ -1,0 +1,318 @@
+//! What the dependents of a unit prefer.
+//!
+//! A primary is placed first, so it has to choose for its dependents too. An indirect one counts once, however many colocations lead
+//! to it, and none counts if it would leave the primary without a node.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use base::{INFINITY, Score};
+
+use super::capacity::{self, Amounts};
+use super::primaries::{Anchor, prefer_instances, zone};
+use super::units::{Link, Unit};
+use super::{Board, ScoreReason, ScoreTable};
+use crate::constraints::{Colocation, ColocationIdx};
+use crate::node_map::{NodeMask, Scores};
+use crate::{ResourceIdx, Role};
+
+/// The most optional colocations in a row that pass a preference on. Each one weakens it, and the limit keeps long chains cheap.
+const OPTIONAL_LINKS_MAX: u32 = 4;
+
+/// The most anti-colocations that pass a preference on. They leave each resource a choice, so a long chain would take quadratic time.
+const REVERSALS_MAX: u32 = 4;
+
+/// The most colocations of followers that one walk examines. Only large sets, which relate all pairs of their members, have more.
+const INDIRECT_LINKS_MAX: usize = 20_000;
+
+/// The scores that one follower adds.
+pub(super) struct Wish {
+    pub amounts: Scores,
+    pub follower: ResourceIdx,
+    /// It runs only on the unit's node.
+    pub is_bound: bool,
+    /// The unit's own colocation through which the follower is reached.
+    colocation: ColocationIdx,
+}
+
+impl Wish {
+    pub fn reason(&self, amount: Option<Score>) -> ScoreReason {
+        ScoreReason::Dependent {
+            colocation: self.colocation,
+            banned: (amount == Some(Score::MINUS_INFINITY)).then_some(self.follower),
+        }
+    }
+
+    /// Whether it reaches the unit through a mandatory colocation.
+    pub fn is_firm(&self, board: &Board<'_>) -> bool {
+        board.placement.colocations[self.colocation].is_mandatory()
+    }
+
+    pub fn leaves_node(&self, table: &ScoreTable) -> bool {
+        highest(&table.scores().combine(&self.amounts, |own, amount| Some(own? + amount?))) >= Score::ZERO
+    }
+
+    pub fn names_role(&self, board: &Board<'_>) -> bool {
+        board.placement.colocations[self.colocation].primary_role.is_some()
+    }
+
+    pub fn seeks_promotion(&self, board: &Board<'_>) -> bool {
+        let colocation = &board.placement.colocations[self.colocation];
+        colocation.primary_role == Some(Role::Promoted) && colocation.score > Score::ZERO
+    }
+
+    pub fn apply(&self, table: &mut ScoreTable) {
+        table.revise(&self.amounts, |score, amount| {
+            (score.map(|score| score + amount.unwrap_or_default()), self.reason(amount))
+        });
+    }
+}
+
+/// A way from the unit to a follower.
+#[derive(Clone, Copy)]
+struct Path {
+    first: ColocationIdx,
+    last: Link,
+    /// The product of the colocations' scores, as fractions of `INFINITY`.
+    weight: f64,
+    optional_links: u32,
+    /// The number of anti-colocations on the way.
+    reversals: u32,
+    /// Each colocation on the way demands the same node.
+    is_binding: bool,
+    /// No resource on the way is disabled.
+    is_enabled: bool,
+}
+
+/// The wishes that can be granted to the followers of a unit, whose scores on its possible nodes are `scores`.
+pub(super) fn wishes(board: &Board<'_>, unit: Unit, mut scores: Scores) -> Vec<Wish> {
+    let mut granted = Vec::new();
+    let mut paths = Vec::new();
+    extend(board, unit, None, &mut paths);
+    let mut seen = BTreeSet::new();
+    let mut links = 0;
+    if scores.entries().next().is_none() {
+        return granted;
+    }
+
+    // A follower counts once, so a mandatory way to it has to be found before an optional one.
+    let mut optional = VecDeque::new();
+    let mut is_mandatory_done = false;
+    loop {
+        is_mandatory_done |= paths.is_empty();
+        let Some(path) = paths.pop().or_else(|| optional.pop_front()) else { break };
+        if path.optional_links > 0 && !is_mandatory_done {
+            optional.push_back(path);
+            continue;
+        }
+
+        let follower = path.last.other;
+        let is_new = seen.insert(follower.resource());
+        let is_direct = path.first == path.last.colocation;
+        if follower.resource() == unit.resource() || !(is_new || is_direct) {
+            continue;
+        }
+        let mut preferred = preference(board, unit, path);
+        // The unit makes way for a follower that avoids it only if that follower has nowhere else to go.
+        if path.weight < 0.0 && !is_cornered(board, unit, path, &preferred) {
+            preferred = scores.combine(&preferred, |own, theirs| own.and(theirs.max(Some(Score::ZERO))));
+        }
+        let amounts = scores.combine(&preferred, |own, theirs| own.map(|_| weighted(theirs, path.weight)));
+        let sum = scores
+            .combine(&amounts, |own, amount| Some(own? + amount?).filter(|sum| *sum > Score::MINUS_INFINITY));
+        let is_granted = highest(&sum) >= highest(&scores).min(Score::ZERO);
+        if is_granted {
+            scores = sum;
+            let is_bound = path.is_binding && !matches!(follower, Unit::Promoted(_));
+            granted.push(Wish { amounts, follower: follower.resource(), is_bound, colocation: path.first });
+        }
+
+        // The followers of a group that cannot run still count for a promotion, so that the loss of the group demotes nothing.
+        let is_passed_over =
+            matches!(unit, Unit::Promoted(_)) && board.state.resource(follower.resource()).parent.is_some();
+        if is_new && (is_granted || is_passed_over) {
+            links += board.relations.dependents(follower).len();
+            if path.optional_links < OPTIONAL_LINKS_MAX
+                && path.reversals < REVERSALS_MAX
+                && links <= INDIRECT_LINKS_MAX
+            {
+                extend(board, follower, Some(path), &mut paths);
+            }
+        }
+    }
+    granted
+}
+
+/// Whether a follower has one node left. Unless its service is at stake, a node that is down still counts, so that its loss moves no primary.
+fn is_cornered(board: &Board<'_>, unit: Unit, path: Path, preferred: &Scores) -> bool {
+    let follower = path.last.other.resource();
+    // A mere preference of a group is judged by the group's own locations.
+    let is_narrowed = is_waiting(board, unit, path)
+        && (path.optional_links == 0 || board.state.resource(follower).parent.is_none());
+    let scores = if is_narrowed { preferred } else { board.placement.tables[follower].scores() };
+    let mut nodes = scores.map(|score| score >= Some(Score::ZERO));
+    if path.optional_links == 0 && path.is_enabled && board.state.is_controlled(follower) {
+        nodes = nodes.and(&board.placement.available);
+    }
+    nodes.count() == 1
+}
+
+/// Whether the unit is being placed ahead of its turn so that this follower, which takes precedence, can choose its node.
+fn is_waiting(board: &Board<'_>, unit: Unit, path: Path) -> bool {
+    let follower = path.last.other;
+    matches!(follower, Unit::Single(_))
+        && board.placement.colocations[path.last.colocation].is_explicit()
+        && !board.is_decided[follower.slot()]
+        && board.turns[follower.slot()] < board.turns[unit.slot()]
+}
+
+/// A follower's scores within the limits of the earlier decisions. They count only if the follower takes precedence, or if the unit
+/// could leave it without a node. Otherwise they would move the unit for nothing.
+fn remaining_scores(board: &Board<'_>, unit: Unit, path: Path) -> Option<Scores> {
+    let follower = path.last.other;
+    let table = &board.placement.tables[follower.resource()];
+    let first = &board.placement.colocations[path.first];
+    if matches!(unit, Unit::Promoted(_)) && !(first.primary_role.is_some() && first.influence) {
+        return None;
+    }
+
+    // Of two resources that avoid each other, the later one knows the node of the earlier one from its own colocation.
+    let is_mutual = || {
+        board.relations.of(unit).primaries.iter().any(|link| {
+            link.other == follower && board.placement.colocations[link.colocation].score <= first.score
+        })
+    };
+    if board.is_decided[follower.slot()]
+        && path.first == path.last.colocation
+        && first.score < Score::ZERO
+        && is_mutual()
+    {
+        return Some(table.scores().clone());
+    }
+
+    let is_at_stake = path.optional_links == 0;
+    if is_at_stake && board.is_decided[follower.slot()] {
+        // In a loop, a dependent can precede its primary. It can then run only where it is.
+        let providers = board.placement.providers(board.state, follower.resource(), None, false);
+        return Some(table.scores_on(&NodeMask::of(providers.into_iter().map(|(_, site)| site))));
+    }
+
+    // A running primary is not interrupted for a stopped follower of lower precedence.
+    let is_waiting = is_waiting(board, unit, path);
+    let links = &board.relations.of(follower).primaries;
+    let may_decide = is_waiting || (is_at_stake && (has_role(board, follower) || !has_role(board, unit)));
+    if !may_decide || links.len() < 2 {
+        return None;
+    }
+
+    let mut table = table.clone();
+    let mandatory =
+        links.iter().take_while(|link| board.placement.colocations[link.colocation].is_mandatory());
+    let decided = mandatory.filter(|link| board.is_decided[link.other.slot()]);
+    for anchor in decided.filter_map(|link| Anchor::of(board, link.colocation)) {
+        anchor.apply(&mut table, &board.placement.available);
+    }
+    if is_waiting {
+        prefer_instances(board, follower, &mut table);
+    }
+    (is_waiting || board.prospects(&table).count() > 0).then(|| table.scores().clone())
+}
+
+/// Adds the paths to the direct dependents of a unit, the most important last.
+fn extend(board: &Board<'_>, unit: Unit, path: Option<Path>, paths: &mut Vec<Path>) {
+    for &link in board.relations.dependents(unit).iter().rev() {
+        let colocation = &board.placement.colocations[link.colocation];
+        let weight = path.map_or(1.0, |path| path.weight);
+        if link.other.resource() == unit.resource() || !has_influence(board, colocation, unit) {
+            continue;
+        }
+        paths.push(Path {
+            first: path.map_or(link.colocation, |path| path.first),
+            last: link,
+            weight: weight * f64::from(colocation.score.value()) / f64::from(INFINITY),
+            optional_links: path.map_or(0, |path| path.optional_links)
+                + u32::from(!colocation.is_mandatory()),
+            reversals: path.map_or(0, |path| path.reversals) + u32::from(colocation.score < Score::ZERO),
+            is_binding: colocation.score == Score::INFINITY
+                && colocation.is_by_node()
+                && path.is_none_or(|path| path.is_binding),
+            is_enabled: board.state.resource(link.other.resource()).role_limit != Some(Role::Stopped)
+                && path.is_none_or(|path| path.is_enabled),
+        });
+    }
+}
+
+/// Without `influence`, a dependent may choose where its primary starts, but never interrupts it.
+fn has_influence(board: &Board<'_>, colocation: &Colocation, primary: Unit) -> bool {
+    if matches!(primary, Unit::Promoted(_)) && colocation.primary_role == Some(Role::Unpromoted) {
+        return false;
+    }
+    colocation.influence || board.state.resource_state(primary.resource()).active_on.is_empty()
+}
+
+/// A follower's own score on each node of the unit.
+fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
+    let follower = path.last.other;
+    let mut scores =
+        remaining_scores(board, unit, path).unwrap_or_else(|| board.own_scores[follower.resource()].clone());
+
+    // Only the first member has the locations of its group, but each one brings the group to its primary.
+    if let Unit::Single(member) = follower
+        && let Some(group) = board.state.resource(member).parent
+        && board.state.resource(group).children[0] != member
+        && board.state.config.top(board.placement.colocations[path.last.colocation].primary) != group
+    {
+        scores =
+            scores.combine(&board.own_scores[group], |own, shared| Some(own? + shared.unwrap_or_default()));
+    }
+
+    // The wishes of its own followers must not lead a running follower to a node that has no room for it.
+    if let (Unit::Single(_), Unit::Single(primitive)) = (unit, follower)
+        && capacity::is_limited(board)
+        && path.is_binding
+        && let Some(current) = board.current_node(primitive)
+    {
+        let exhausted = capacity::exhausted(board, &Amounts::needed_by(board.state, primitive));
+        if !exhausted.get(current)
+            && board.placement.is_available(current)
+            && scores.get(current) >= Some(Score::ZERO)
+        {
+            scores = scores.combine(&exhausted, |score, is_full| score.filter(|_| !is_full));
+        }
+    }
+
+    let colocation = &board.placement.colocations[path.last.colocation];
+    if colocation.is_by_node() {
+        return scores;
+    }
+    let zone_of = |node| zone(board.state, colocation, node);
+    let mut best = BTreeMap::new();
+    for (node, score) in scores.entries().filter(|(node, _)| board.placement.is_available(*node)) {
+        let entry = best.entry(zone_of(node)).or_insert(score);
+        *entry = score.max(*entry);
+    }
+    board.state.config.nodes.indices().map(|node| best.get(&zone_of(node)).copied()).collect()
+}
+
+fn has_role(board: &Board<'_>, unit: Unit) -> bool {
+    match unit {
+        Unit::Promoted(collective) => {
+            board.state.role(board.state.config.service(collective)) == Role::Promoted
+        }
+        _ => !board.state.resource_state(unit.resource()).active_on.is_empty(),
+    }
+}
+
+/// A preference never vanishes by rounding. What is left has the colocation's sign, as in the clusters that Pacemaker has settled,
+/// so a negligible dislike cannot drive a primary from its node.
+pub(super) fn weighted(score: Option<Score>, weight: f64) -> Score {
+    let score = score.unwrap_or(Score::MINUS_INFINITY);
+    if score == Score::ZERO {
+        return Score::ZERO;
+    }
+    let exact = f64::from(score.value()) * weight;
+    Score::new(if exact.abs() < 0.5 { weight.signum() } else { exact.round() } as i64)
+}
+
+pub(super) fn highest(scores: &Scores) -> Score {
+    scores.runs().filter_map(|(_, score)| score).max().unwrap_or(Score::MINUS_INFINITY)
+}

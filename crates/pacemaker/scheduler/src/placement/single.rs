@@ -1,0 +1,65 @@
+//! Chooses the node of a primitive that runs once.
+
+use super::capacity::{self, Amounts};
+use super::units::Unit;
+use super::{Board, ScoreReason, followers, own, primaries};
+use crate::ResourceIdx;
+
+pub(super) fn place(board: &mut Board<'_>, primitive: ResourceIdx) {
+    let state = board.state;
+    let unit = Unit::Single(primitive);
+    let mut table = board.placement.tables[primitive].clone();
+    own::apply_role_limit(state, primitive, &mut table);
+    let (mandatory, optional): (Vec<_>, Vec<_>) =
+        primaries::anchors(board, unit).into_iter().partition(primaries::Anchor::is_mandatory);
+    for anchor in mandatory {
+        anchor.apply(&mut table, &board.placement.available);
+    }
+    primaries::prefer_instances(board, unit, &mut table);
+    if state.is_controlled(primitive) {
+        table.exclude(
+            &capacity::exhausted(board, &Amounts::needed_by(state, primitive)),
+            ScoreReason::Capacity,
+        );
+    }
+
+    // Without a choice there is nobody to ask, which keeps a long chain linear.
+    let prospects = board.prospects(&table);
+    let mut wishes = Vec::new();
+    if prospects.count() > board.options(&table).count().min(1) {
+        wishes = followers::wishes(board, unit, table.scores_on(&prospects));
+    }
+    let (firm, loose): (Vec<_>, Vec<_>) = wishes.into_iter().partition(|wish| wish.is_firm(board));
+    for wish in &firm {
+        wish.apply(&mut table);
+    }
+    if !firm.is_empty() {
+        table.exclude(
+            &capacity::too_small(board, primitive, &firm, &board.options(&table), 1),
+            ScoreReason::Capacity,
+        );
+    }
+
+    // Where preferences conflict, those of the primitive come before those of its optional dependents.
+    for anchor in optional {
+        primaries::apply_preference(board, primitive, anchor, &mut table);
+    }
+    for wish in loose {
+        if wish.leaves_node(&table) {
+            wish.apply(&mut table);
+        }
+    }
+
+    let options = board.options(&table);
+    board.placement.tables[primitive] = table;
+
+    // Abandoning the migration of a connection would disconnect its node, so the target wins a tie.
+    let migration =
+        state.resource_state(primitive).partial_migration.filter(|_| state.resource(primitive).is_connection);
+    let resumed = migration.map(|migration| migration.target);
+    let score = |node| board.placement.tables[primitive].score(node);
+    let best = board.best(primitive, &options).map(|best| {
+        resumed.filter(|target| options.get(*target) && score(*target) == score(best)).unwrap_or(best)
+    });
+    board.assign(primitive, best);
+}

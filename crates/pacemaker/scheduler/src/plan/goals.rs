@@ -1,0 +1,103 @@
+//! Finds the targets that are out of reach. A resource must not keep or take a role without its prerequisites.
+
+use super::needs::{Bond, Need};
+use super::obstacles::{add_collective, add_need};
+use super::{Obstacle, Phase, Solution, Step};
+use crate::config::QuorumPolicy;
+use crate::ids::IndexVec;
+use crate::observed::FenceReason;
+use crate::placement::{Placement, Target};
+use crate::{ClusterState, ResourceIdx, Role};
+
+/// The starts and promotions whose roles the resources will not have, if the `given` steps do not happen either.
+pub(super) fn shortfalls(
+    state: &ClusterState,
+    placement: &Placement,
+    needs: &[Need<'_>],
+    given: &[(Step, Obstacle)],
+) -> Solution<Obstacle> {
+    Solution::of(state, |rules| {
+        for &(step, obstacle) in given {
+            rules.all(&[], step, obstacle);
+        }
+
+        for (index, resource) in state.config.resources.enumerate() {
+            let start = Phase::Start.of(index);
+            let promote = Phase::Promote.of(index);
+            if !resource.is_primitive() {
+                add_collective(state, rules, start);
+                add_collective(state, rules, promote);
+                continue;
+            }
+
+            match placement.role(index) {
+                Role::Promoted => rules.all(&[start], promote, Obstacle::Awaits(start)),
+                _ if state.config.can_be_promoted(index) => rules.all(&[], promote, Obstacle::NoTarget),
+                _ => {}
+            }
+            if placement.node(index).is_none() {
+                rules.all(&[], start, Obstacle::NoTarget);
+            } else if let Some(obstacle) =
+                unreliability(state, placement, index).or_else(|| lack_of_quorum(state, index))
+            {
+                rules.all(&[], start, obstacle);
+            }
+        }
+
+        for need in needs.iter().filter(|need| need.bond != Bond::Initial) {
+            if need.dependent.phase.raises_role()
+                && need.prerequisite.phase.raises_role()
+                && (need.bond == Bond::Lasting || state.is_controlled(need.dependent.resource))
+            {
+                add_need(rules, need);
+            }
+        }
+    })
+}
+
+/// Nothing may build on a resource that is blocked, has failed on a node in maintenance, or is unmanaged and has lost its node.
+fn unreliability(state: &ClusterState, placement: &Placement, primitive: ResourceIdx) -> Option<Obstacle> {
+    let own = state.resource_state(primitive);
+    // A resource survives a new connection to its node.
+    let is_reconnected = |node| {
+        let has_target = state.node(node).connection.is_some_and(|connection| {
+            state.is_controlled(connection) && placement.node(connection).is_some()
+        });
+        has_target
+            && matches!(state.node_state(node).fence_reason, None | Some(FenceReason::Disconnected(_)))
+            && state.config.node_launcher(node).is_none_or(|launcher| state.is_running(launcher))
+    };
+    let is_lost = !own.managed
+        && own.active_on.iter().all(|node| !state.node_state(*node).online && !is_reconnected(*node));
+    let is_neglected = own.failed && own.active_on.iter().any(|node| state.node_state(*node).maintenance);
+    (own.blocked.is_some() || is_lost || is_neglected).then_some(Obstacle::Unmanaged)
+}
+
+/// Another partition may run the resource. A frozen partition keeps only what it knows to be its own.
+fn lack_of_quorum(state: &ClusterState, primitive: ResourceIdx) -> Option<Obstacle> {
+    match state.quorum_restriction(primitive)? {
+        QuorumPolicy::Stop => Some(Obstacle::NoQuorum),
+        QuorumPolicy::Freeze if state.role(primitive) == Role::Stopped => Some(Obstacle::QuorumFreeze),
+        _ => None,
+    }
+}
+
+/// What is left of each target.
+pub(super) fn remaining(
+    state: &ClusterState,
+    placement: &Placement,
+    shortfalls: &Solution<Obstacle>,
+) -> IndexVec<ResourceIdx, Option<Target>> {
+    let goal = |resource| {
+        // A resource outside the cluster's control stays as it is. Only its dependents feel its shortfall.
+        if !state.is_controlled(resource) {
+            return placement.target(resource).filter(|_| !state.resource_state(resource).is_abandoned());
+        }
+
+        let target = placement.target(resource).filter(|_| !shortfalls.has(Phase::Start.of(resource)))?;
+        let limit =
+            if shortfalls.has(Phase::Promote.of(resource)) { Role::Unpromoted } else { Role::Promoted };
+        Some(Target { role: target.role.min(limit), ..target })
+    };
+    state.config.resources.indices().map(goal).collect()
+}

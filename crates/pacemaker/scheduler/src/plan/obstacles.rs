@@ -1,0 +1,283 @@
+//! Finds the steps that cannot happen in this transition.
+
+use base::Score;
+
+use super::implications::Implications;
+use super::migrations::Migrations;
+use super::needs::{Bond, Need, Scope};
+use super::{Access, Cause, OrderingIdx, Outline, Phase, Solution, Step, unfencing};
+use crate::constraints::{Colocation, ColocationIdx};
+use crate::placement::Placement;
+use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
+
+/// Why a step cannot happen. Of several obstacles, the later variant is reported.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Obstacle {
+    /// The same step of a collective's parts is obstructed.
+    Parts,
+    Colocation(ColocationIdx),
+    /// An obstructed step has to come first.
+    Awaits(Step),
+    /// Too few of the alternatives in this ordering can take their step.
+    TooFew(OrderingIdx),
+    /// This interleaved prerequisite has no instance on the node.
+    NoPartner(ResourceIdx),
+    /// The resource may be active on this node, which cannot be probed yet.
+    Unprobed(NodeIdx),
+    /// The node can be neither reached nor fenced.
+    Node(NodeIdx),
+    QuorumFreeze,
+    NoQuorum,
+    /// The resource is unmanaged or blocked.
+    Unmanaged,
+    /// Placement has not given it the role.
+    NoTarget,
+}
+
+type Rules = Implications<Step, Obstacle>;
+
+/// A clone or bundle has a role while one instance has it. Any other step of a collective needs all parts.
+pub(super) fn add_collective(state: &ClusterState, rules: &mut Rules, step: Step) {
+    let subject = if matches!(step.phase, Phase::Promote | Phase::Demote) {
+        state.config.service(step.resource)
+    } else {
+        step.resource
+    };
+    let (parts, count) = match state.config.instances(subject) {
+        [] => (&state.resource(subject).children[..], 1),
+        instances => (instances, if step.phase.raises_role() { instances.len() } else { 1 }),
+    };
+    let steps: Vec<_> = parts.iter().map(|part| step.phase.of(*part)).collect();
+    rules.at_least(count, &steps, step, Obstacle::Parts);
+}
+
+/// Obstructs the dependent of a need that cannot be met.
+pub(super) fn add_need(rules: &mut Rules, need: &Need<'_>) {
+    let (steps, count) = need.alternatives();
+    let obstacle = match (need.bond, need.scope) {
+        (Bond::Colocation(index), _) => Obstacle::Colocation(index),
+        (_, Scope::SameNode(None)) => Obstacle::NoPartner(need.prerequisite.resource),
+        (_, Scope::AtLeast(.., ordering)) => Obstacle::TooFew(ordering),
+        _ => Obstacle::Awaits(steps[0]),
+    };
+    rules.at_least(count, &steps, need.dependent, obstacle);
+}
+
+pub(super) fn solve(
+    state: &ClusterState,
+    placement: &Placement,
+    outline: &Outline,
+    needs: &[Need<'_>],
+    shortfalls: &Solution<Obstacle>,
+    causes: &Solution<Cause>,
+    migrations: &Migrations,
+) -> Solution<Obstacle> {
+    Solution::of(state, |rules| {
+        for (index, resource) in state.config.resources.enumerate() {
+            let mut previous = None;
+            for step in Phase::ALL.map(|phase| phase.of(index)) {
+                if let Some(obstacle) = shortfalls.get(step) {
+                    rules.all(&[], step, obstacle);
+                } else if !resource.is_primitive() {
+                    add_collective(state, rules, step);
+                } else if causes.has(step) {
+                    add_node(state, outline, rules, step);
+                    if let Some(goal) = outline.goals[index]
+                        && step.phase == Phase::Start
+                        && let Some(user) = unfencing::withheld_by(state, index, goal.node)
+                    {
+                        rules.all(&[], step, Obstacle::Awaits(Phase::Stop.of(user)));
+                    }
+                    if let Some(previous) = previous.replace(step) {
+                        rules.all(&[previous], step, Obstacle::Awaits(previous));
+                    }
+                } else if is_stuck(state, step) {
+                    rules.all(&[], step, Obstacle::Unmanaged);
+                }
+            }
+        }
+
+        for &(start, obstacle) in &outline.postponed {
+            rules.all(&[], start, obstacle);
+        }
+
+        for (clone, _) in state.config.resources.enumerate().filter(|(_, resource)| resource.is_promotable) {
+            add_promotion_limit(state, causes, rules, clone);
+        }
+        for colocation in
+            placement.colocations.iter().filter(|colocation| colocation.score == Score::MINUS_INFINITY)
+        {
+            add_separation(state, outline, causes, rules, colocation);
+        }
+
+        // Its dependents keep running, so a resource that cannot migrate must not merely stop.
+        for start in migrations.keys().map(|primitive| Phase::Start.of(*primitive)) {
+            rules.all(&[start], start.inverse(), Obstacle::Awaits(start));
+        }
+
+        for need in needs {
+            let first = need.prerequisite;
+            let is_awaited = first.phase.raises_role()
+                || causes.has(first)
+                || state.resource_state(first.resource).blocked.is_some();
+            // A fencing does not wait for anything.
+            let is_implied = !need.dependent.phase.raises_role()
+                && state
+                    .activity(need.dependent.resource)
+                    .all(|presence| outline.access[presence.node].is_fenced());
+            if causes.has(need.dependent) && is_awaited && !is_implied {
+                add_need(rules, need);
+            }
+            if need.bond == Bond::Lasting {
+                add_reverse(state, placement, outline, causes, rules, need);
+            }
+        }
+    })
+}
+
+/// Whether the step would take a resource outside the cluster's control out of a role that it has.
+fn is_stuck(state: &ClusterState, step: Step) -> bool {
+    let has_role = match step.phase {
+        Phase::Stop => state.role(step.resource) > Role::Stopped,
+        Phase::Demote => state.role(step.resource) == Role::Promoted,
+        Phase::Start | Phase::Promote => false,
+    };
+    has_role && !state.is_controlled(step.resource)
+}
+
+/// A resource on a node that can be neither reached nor fenced may go on running there.
+fn add_node(state: &ClusterState, outline: &Outline, rules: &mut Rules, step: Step) {
+    if step.phase.raises_role() {
+        return;
+    }
+    for node in state.activity(step.resource).map(|presence| presence.node) {
+        match (&outline.access[node], state.node(node).connection, state.config.node_launcher(node)) {
+            (Access::None | Access::Joining, ..) => rules.all(&[], step, Obstacle::Node(node)),
+            (Access::Reconnect, Some(connection), _) => {
+                rules.all(&[Phase::Start.of(connection)], step, Obstacle::Node(node))
+            }
+            (Access::Fence(_), _, Some(launcher)) => {
+                rules.all(&[Phase::Stop.of(launcher)], step, Obstacle::Node(node))
+            }
+            _ => {}
+        }
+    }
+}
+
+/// A prerequisite keeps its role while a dependent cannot give up its own. An administrator who makes a dependent unmanaged takes
+/// over that responsibility, except within a group.
+fn add_reverse(
+    state: &ClusterState,
+    placement: &Placement,
+    outline: &Outline,
+    causes: &Solution<Cause>,
+    rules: &mut Rules,
+    need: &Need<'_>,
+) {
+    let leaving = need.dependent.inverse();
+    let group =
+        state.resource(leaving.resource).parent.filter(|parent| state.resource(*parent).as_group().is_some());
+    let is_sibling = group.is_some() && group == state.resource(need.prerequisite.resource).parent;
+    let holds_back =
+        is_stuck(state, leaving) && (is_sibling || state.resource_state(leaving.resource).blocked.is_some());
+    // The stop of a launcher ends whatever it contains.
+    let provider = need.prerequisite.resource;
+    let launcher = Some(state.resource(provider).launcher.unwrap_or(provider));
+    let is_contained = state.resource(leaving.resource).launcher == Some(provider)
+        || state
+            .activity(leaving.resource)
+            .any(|presence| state.config.node_launcher(presence.node) == launcher);
+    if leaving.phase.raises_role() || (holds_back && is_contained) || !(causes.has(leaving) || holds_back) {
+        return;
+    }
+
+    if is_sibling && causes.has(need.prerequisite) {
+        rules.all(&[leaving], need.prerequisite, Obstacle::Awaits(leaving));
+    }
+    let is_cut_off = !is_contained && is_cut_off(state, placement, outline, need);
+    for first in need.alternatives().0 {
+        for step in
+            state.config.primitives(first.resource).map(|primitive| first.phase.inverse().of(primitive))
+        {
+            // A fencing does not wait for anything.
+            let is_lost =
+                state.activity(step.resource).any(|presence| state.node_state(presence.node).unclean);
+            // One blocked dependent must not keep a clone running on all other nodes.
+            let is_beside = state
+                .activity(step.resource)
+                .any(|presence| state.resource_state(leaving.resource).active_on.contains(&presence.node));
+            let is_dispensable = !is_beside
+                && (is_cut_off || (holds_back && state.resource(step.resource).instance.is_some()));
+            if causes.has(step) && !is_lost && !is_dispensable {
+                rules.all(&[leaving], step, Obstacle::Awaits(leaving));
+            }
+        }
+    }
+}
+
+/// Whether the dependent is out of reach, and is only one of several instances or has yet to move to the prerequisite's remote
+/// node. It must not keep the prerequisite running or promoted in a partition without quorum.
+fn is_cut_off(state: &ClusterState, placement: &Placement, outline: &Outline, need: &Need<'_>) -> bool {
+    let dependent = need.dependent.resource;
+    let provider = Some(need.prerequisite.resource);
+    let nodes = &state.resource_state(dependent).active_on;
+    let is_provided =
+        |node| state.node(node).connection == provider || state.config.node_launcher(node) == provider;
+    let is_instance = !state.config.instances(state.config.top(dependent)).is_empty();
+
+    nodes.iter().all(|node| outline.access[*node] == Access::None && !is_provided(*node))
+        && (is_instance || placement.node(dependent).is_some_and(is_provided))
+}
+
+/// Placement has given the promotion of a demoted instance to another, so that one has to wait for the demotion.
+fn add_promotion_limit(
+    state: &ClusterState,
+    causes: &Solution<Cause>,
+    rules: &mut Rules,
+    clone: ResourceIdx,
+) {
+    let [demotions, promotions] = [Phase::Demote, Phase::Promote].map(|phase| {
+        state
+            .config
+            .primitives(clone)
+            .map(|primitive| phase.of(primitive))
+            .filter(|step| causes.has(*step))
+            .collect::<Vec<_>>()
+    });
+    for demotion in demotions {
+        for &promotion in &promotions {
+            rules.all(&[demotion], promotion, Obstacle::Awaits(demotion));
+        }
+    }
+}
+
+/// Neither side of a mandatory anti-colocation takes its role on a node where the other cannot give up its own.
+fn add_separation(
+    state: &ClusterState,
+    outline: &Outline,
+    causes: &Solution<Cause>,
+    rules: &mut Rules,
+    colocation: &Colocation,
+) {
+    let sides =
+        [(colocation.dependent, colocation.dependent_role), (colocation.primary, colocation.primary_role)];
+    if sides.iter().any(|(_, role)| *role == Some(Role::Unpromoted)) {
+        return;
+    }
+    let [dependent, primary] = sides.map(|(resource, role)| Phase::leading_to(role).of(resource));
+    for (newcomer, occupant) in [(dependent, primary), (primary, dependent)] {
+        for arrival in state.config.primitives(newcomer.resource).map(|part| newcomer.phase.of(part)) {
+            let Some(goal) = outline.goals[arrival.resource].filter(|_| causes.has(arrival)) else {
+                continue;
+            };
+            for part in state
+                .config
+                .primitives(occupant.resource)
+                .filter(|part| state.resource_state(*part).active_on.contains(&goal.node))
+            {
+                let departure = occupant.phase.inverse().of(part);
+                rules.all(&[departure], arrival, Obstacle::Awaits(departure));
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! The choice of nodes and roles.
+
+use super::{Example, calls};
+
+impl Example {
+    fn colocate_with(mut self, dependent: &str, primary: &str, settings: &str) -> Example {
+        self.constraints +=
+            &format!("<rsc_colocation id='c' rsc='{dependent}' with-rsc='{primary}' {settings}/>");
+        self
+    }
+
+    fn locate(mut self, id: &str, node: &str, settings: &str) -> Example {
+        self.constraints += &format!("<rsc_location id='l' rsc='{id}' node='{node}' {settings}/>");
+        self
+    }
+
+    fn running_everywhere(self, id: &str) -> Example {
+        self.started(id, 1, 0).started(id, 2, 0)
+    }
+}
+
+#[test]
+fn a_colocation_with_a_clone_does_not_hide_promotion_scores() {
+    let example = Example::default()
+        .cloned("db", "promotable=true")
+        .cloned("ping", "")
+        .running_everywhere("db")
+        .running_everywhere("ping")
+        .locate("db-clone", "n1", "role='Promoted' score='10'")
+        .locate("db-clone", "n2", "role='Promoted' score='50'")
+        .colocate_with("db-clone", "ping-clone", "score='INFINITY' rsc-role='Promoted'");
+    assert_eq!(calls(&example.schedule()), ["promote db n2"]);
+}
+
+#[test]
+fn a_dependent_of_a_role_joins_its_best_instance() {
+    let example = Example::default()
+        .cloned("db", "promotable=true")
+        .primitive("reader", "")
+        .running_everywhere("db")
+        .locate("db-clone", "n2", "score='10'")
+        .colocate_with("reader", "db-clone", "score='INFINITY' with-rsc-role='Unpromoted'");
+    assert_eq!(calls(&example.schedule()), ["start reader n2"]);
+}
+
+#[test]
+fn a_running_primary_moves_only_for_a_stopped_dependent_that_takes_precedence() {
+    let with_meta = |meta| {
+        let example = Example::default()
+            .primitive("db", "")
+            .primitive("ip", "")
+            .primitive("web", meta)
+            .colocate("web", "db")
+            .colocate("web", "ip")
+            .started("db", 2, 0)
+            .started("ip", 1, 0);
+        calls(&example.schedule())
+    };
+    assert_eq!(with_meta("priority=1"), ["start ip n2", "start web n2", "stop ip n1"]);
+    assert!(with_meta("").is_empty());
+}
+
+#[test]
+fn an_own_preference_comes_before_that_of_an_optional_dependent() {
+    let example = Example::default()
+        .primitive("a", "")
+        .primitive("b", "")
+        .primitive("c", "")
+        .prefer("a", "n1")
+        .ban("c", "n2")
+        .colocate_with("b", "a", "score='-50'")
+        .colocate_with("c", "b", "score='100'");
+    assert_eq!(calls(&example.schedule()), ["start a n1", "start b n2", "start c n1"]);
+}
+
+#[test]
+fn a_preference_passes_through_two_anti_colocations() {
+    let example = Example::default()
+        .primitive("a", "")
+        .primitive("b", "")
+        .primitive("c", "")
+        .locate("c", "n2", "score='100'")
+        .colocate_with("b", "a", "score='-INFINITY'")
+        .colocate_with("c", "b", "score='-INFINITY'");
+    assert_eq!(calls(&example.schedule()), ["start a n2", "start b n1", "start c n2"]);
+}
+
+/// The expectation follows from the mandatory colocation, which Pacemaker can ignore in a loop.
+#[test]
+fn a_loop_does_not_defeat_a_mandatory_colocation() {
+    let example = Example::default()
+        .primitive("db", "")
+        .primitive("web", "")
+        .ban("db", "n1")
+        .prefer("web", "n1")
+        .colocate("web", "db")
+        .colocate_with("db", "web", "score='10'");
+    assert_eq!(calls(&example.schedule()), ["start db n2", "start web n2"]);
+}
+
+/// Pacemaker leaves both on `n1`.
+#[test]
+fn a_resource_makes_way_for_an_unmanaged_one_in_a_loop() {
+    let example = Example::default()
+        .primitive("a", "is-managed=false")
+        .primitive("b", "")
+        .started("a", 1, 0)
+        .started("b", 1, 0)
+        .locate("a", "n2", "score='150'")
+        .colocate_with("a", "b", "score='-INFINITY'")
+        .colocate_with("b", "a", "score='-INFINITY'");
+    assert_eq!(calls(&example.schedule()), ["start b n2", "stop b n1"]);
+}

@@ -1,0 +1,105 @@
+//! Fencing and blocking in doubtful states. Unless a comment says otherwise, the expectations are those of Pacemaker 3.0.
+
+use super::planning::{CONNECTION, FENCING, edited, element};
+use super::*;
+
+#[test]
+fn a_removed_remote_node_that_has_never_reported_is_fenced() {
+    let trusting = "fencing-enabled=true have-watchdog=true startup-fencing=false";
+    for (options, is_fenced) in [(FENCING, true), (trusting, false)] {
+        for results in ["start=0@1", "start=0@1 stop=0@2"] {
+            let mut example =
+                Example { options, ..Example::default() }.primitive("db", "").recorded("r", 1, results);
+            example.history[0] = example.history[0].replace(AGENT, CONNECTION);
+            assert_eq!(has(&example.schedule(), "stonith 'reboot' r"), is_fenced, "{results}");
+        }
+    }
+}
+
+#[test]
+fn a_node_that_has_left_in_maintenance_is_fenced_for_a_failed_resource() {
+    for (meta, exit, is_fenced) in [("", 1, true), ("", 0, false), ("is-managed=false", 1, false)] {
+        let example =
+            Example { options: FENCING, attributes: "maintenance=true".into(), ..Example::default() }
+                .primitive("db", meta)
+                .primitive("web", "")
+                .started("db", 1, exit);
+        let schedule = edited(&example, |cib| {
+            for (name, value) in
+                [("in_ccm", "false"), ("crmd", "offline"), ("join", "down"), ("expected", "down")]
+            {
+                cib.set_attr(element(cib, "node_state", "n1"), name, value);
+            }
+        });
+        assert_eq!(has(&schedule, "stonith 'reboot' n1"), is_fenced);
+    }
+}
+
+#[test]
+fn multiple_active_applies_to_a_migration_that_is_halfway() {
+    for (policy, expected) in [("block", &[][..]), ("stop_only", &["stop vm n1", "stop vm n2"])] {
+        let example = Example::default()
+            .primitive("vm", &format!("allow-migrate=true multiple-active={policy}"))
+            .prefer("vm", "n2")
+            .recorded("vm", 1, "start=0@2 migrate_to=0@3")
+            .recorded("vm", 2, "monitor=7@1");
+        assert_eq!(calls(&example.schedule()), expected);
+    }
+}
+
+#[test]
+fn a_stop_that_can_never_succeed_is_not_ignored_without_fencing() {
+    for (results, is_blocked) in [("start=0@1 stop=5@2", true), ("start=0@1 stop=1@2", false)] {
+        let mut example = Example::default().recorded("db", 1, results);
+        example.resources += &format!(
+            "<primitive id='db' {AGENT}><operations><op id='op' name='stop' interval='0' on-fail='ignore'/>\
+             </operations></primitive>"
+        );
+        assert_eq!(calls(&example.schedule()).is_empty(), is_blocked);
+    }
+}
+
+#[test]
+fn a_blocked_dependent_keeps_what_a_migration_has_left() {
+    let example = || {
+        Example::default()
+            .primitive("vm", "allow-migrate=true")
+            .primitive("web", "")
+            .prefer("vm", "n2")
+            .recorded("vm", 1, "start=0@1 migrate_to=0@2")
+            .recorded("vm", 2, "migrate_from=0@3")
+            .recorded("web", 1, "start=0@1 stop=1@2")
+    };
+    assert!(has(&example().schedule(), "vm_stop_0 n1"));
+    assert!(!has(&example().order("vm", "web").schedule(), "vm_stop_0 n1"));
+    assert!(!has(&example().grouped("all").schedule(), "vm_stop_0 n1"));
+}
+
+#[test]
+fn an_instance_in_the_other_partition_keeps_no_prerequisite_running_without_quorum() {
+    let example = Example { options: FENCING, has_lost_n2: true, ..Example::default() }
+        .primitive("db", "")
+        .cloned("web", "")
+        .order("db", "web-clone")
+        .started("db", 1, 0)
+        .started("web", 1, 0)
+        .started("web", 2, 0);
+    let schedule = edited(&example, |cib| {
+        cib.set_attr(cib.root(), "have-quorum", "0");
+    });
+    assert_sequence(&schedule, &["web_stop_0 n1", "db_stop_0 n1"]);
+}
+
+#[test]
+fn a_guest_stops_without_quorum_although_a_lost_resource_should_move_into_it() {
+    let example = Example { options: FENCING, has_lost_n2: true, ..Example::default() }
+        .primitive("vm", "remote-node=guest")
+        .primitive("web", "")
+        .prefer("web", "guest")
+        .started("vm", 1, 0)
+        .started("web", 2, 0);
+    let schedule = edited(&example, |cib| {
+        cib.set_attr(cib.root(), "have-quorum", "0");
+    });
+    assert_eq!(calls(&schedule), ["stop vm n1"]);
+}
