@@ -134,7 +134,7 @@ impl<'a> Evaluation<'a> {
         if holds { Verdict::Satisfied } else { Verdict::Unsatisfied }
     }
 
-    /// Whether a child of a rule holds. An invalid one does not (V3.7).
+    /// Whether a child of a rule holds. An invalid one does not.
     fn passes(&mut self, condition: NodeId, depth: usize) -> bool {
         let (element, input) = (self.doc.element(condition), self.input);
         match element.name() {
@@ -176,7 +176,7 @@ fn has_id(element: &Element<'_>) -> bool {
     element.attr("id").is_some_and(|id| !id.is_empty())
 }
 
-/// Replaces %0 to %9 by the matched parts of the resource ID (S3.4).
+/// Replaces %0 to %9 by the matched parts of the resource ID.
 pub fn expand_submatches(text: &str, input: &RuleInput<'_>) -> String {
     let Some(id) = input.rsc_id.filter(|_| !input.submatches.is_empty()) else { return text.to_string() };
     let group = |digit: u8| {

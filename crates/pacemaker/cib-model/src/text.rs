@@ -373,7 +373,7 @@ pub fn notify_key(rsc: &str, kind: &str, task: &str) -> Str {
     format!("{rsc}_{kind}_notify_{task}_0").into()
 }
 
-/// Splits an operation key into the resource, the action and the interval in ms (V1.8).
+/// Splits an operation key into the resource, the action and the interval in ms.
 pub fn parse_op_key(key: &str) -> Option<(&str, &str, u32)> {
     let (name, interval) = split_last_word(key)?;
     let (mut resource, last) = split_last_word(name)?;

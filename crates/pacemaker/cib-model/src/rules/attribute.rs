@@ -1,4 +1,4 @@
-//! Expressions on node attributes (docs/internals/scheduler/values.md, V3.3, V3.4 and V3.8).
+//! Expressions on node attributes.
 
 use std::cmp::Ordering::{self, Equal, Greater, Less};
 

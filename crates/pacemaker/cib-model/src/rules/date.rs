@@ -1,4 +1,4 @@
-//! Date expressions (docs/internals/scheduler/values.md, V3.5 and V3.9).
+//! Date expressions.
 
 use std::ops::RangeInclusive;
 
