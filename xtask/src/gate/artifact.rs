@@ -1,7 +1,6 @@
 //! The files of `cargo xtask release` that the gate tests.
 
 use std::env::consts::ARCH;
-use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use crate::release;
@@ -10,9 +9,10 @@ use crate::run::{command, stdout, target};
 /// In the directory of the release: the hash of the sources from which the gate has built it.
 const SOURCE: &str = ".source";
 
-const UNPACK: &str = r#"cd "$1"; rm -rf apt rpm root; mkdir apt rpm
+const UNPACK: &str = r#"cd "$1"; exec 9>lock; flock 9; [ ! -e unpacked ] || exit 0
+    rm -rf apt rpm root; mkdir apt rpm
     tar -xzf "$0"/relevo-*-"$2"-apt.tar.gz -C apt; cp "$0"/relevo-*-"$2".tar.gz relevo.tar.gz; cp "$0"/*.rpm rpm
-    dpkg-deb -x apt/relevo_*.deb root"#;
+    dpkg-deb -x apt/relevo_*.deb root; sync -f .; touch unpacked"#;
 
 pub struct Artifact {
     files: PathBuf,
@@ -57,18 +57,14 @@ impl Artifact {
         Artifact::open(&files)
     }
 
-    /// Unpacks the packages. The returned lock keeps a second gate out of this target directory, whose caches it would share.
-    pub fn unpack(&self) -> Result<File, String> {
-        let lock =
-            std::fs::create_dir_all(&self.directory).and_then(|()| File::create(target().join("gate/lock")));
-        let lock = lock.map_err(|error| format!("{}: {error}", self.directory.display()))?;
-        lock.try_lock().map_err(|_| "another gate is running; --list shows its results")?;
-
+    /// Unpacks the packages once, because another gate may be using them.
+    pub fn unpack(&self) -> Result<(), String> {
+        std::fs::create_dir_all(&self.directory)
+            .map_err(|error| format!("{}: {error}", self.directory.display()))?;
         command(
             "sh",
             &["-ec", UNPACK, &self.files.to_string_lossy(), &self.directory.to_string_lossy(), ARCH],
-        )?;
-        Ok(lock)
+        )
     }
 }
 

@@ -4,13 +4,15 @@ mod artifact;
 mod ledger;
 mod parts;
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::path::{Path, PathBuf};
 
 use artifact::Artifact;
 use ledger::{Ledger, Part};
 
 use crate::prerequisites;
-use crate::run::{can_run_labs, root, stdout};
+use crate::run::{can_run_labs, root, stdout, target};
 
 const USAGE: &str = "usage: cargo xtask test --full [--install] [--artifact DIRECTORY] [--list] [PART…]";
 
@@ -56,7 +58,7 @@ fn parse<'a>(words: &[&'a str]) -> Result<Options<'a>, String> {
 }
 
 fn select<'a>(parts: &'a [Part], selection: &[&str]) -> Result<Vec<&'a Part>, String> {
-    let is_in = |part: &Part, group: &str| std::path::Path::new(&part.name).starts_with(group);
+    let is_in = |part: &Part, group: &str| Path::new(&part.name).starts_with(group);
     if let Some(unknown) = selection.iter().find(|group| !parts.iter().any(|part| is_in(part, group))) {
         return Err(format!("there is no part '{unknown}'; --list names them"));
     }
@@ -64,6 +66,20 @@ fn select<'a>(parts: &'a [Part], selection: &[&str]) -> Result<Vec<&'a Part>, St
         .iter()
         .filter(|part| selection.is_empty() || selection.iter().any(|group| is_in(part, group)))
         .collect())
+}
+
+/// Keeps other gates out of the groups of these parts, because the parts of a group share caches and directories.
+fn lock_groups(parts: &[&Part], directory: &Path) -> Result<Vec<File>, String> {
+    let groups: BTreeSet<&str> = parts.iter().filter_map(|part| part.name.split('/').next()).collect();
+    let mut locks = Vec::new();
+    for group in groups {
+        let lock = std::fs::create_dir_all(directory).and_then(|()| File::create(directory.join(group)));
+        let lock = lock.map_err(|error| format!("{}: {error}", directory.display()))?;
+        lock.try_lock()
+            .map_err(|_| format!("another gate is running '{group}'; --list shows its results"))?;
+        locks.push(lock);
+    }
+    Ok(locks)
 }
 
 /// # Errors
@@ -96,7 +112,8 @@ pub fn gate(words: &[&str]) -> Result<(), String> {
 
     let ledger = Ledger::new(artifact.directory.join("results"));
     if !options.only_lists {
-        let _lock = artifact.unpack()?;
+        let _locks = lock_groups(&selected, &target().join("gate/locks"))?;
+        artifact.unpack()?;
         let commit = stdout("git", &["describe", "--always", "--dirty"]).unwrap_or_default();
         let parts = parts::all(&artifact.directory)?;
         ledger
@@ -126,6 +143,18 @@ pub fn gate(words: &[&str]) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn two_gates_can_run_only_different_groups() {
+        let directory = std::env::temp_dir().join(format!("relevo-gate-locks-{}", std::process::id()));
+        let parts = parts::all(&root()).unwrap();
+        let lock = |selection: &[&str]| lock_groups(&select(&parts, selection).unwrap(), &directory);
+
+        let _first = lock(&["vm/sbd-disk"]).unwrap();
+        assert!(lock(&["soak", "twin"]).is_ok());
+        assert!(lock(&["vm/drbd"]).unwrap_err().contains("'vm'"));
+        std::fs::remove_dir_all(directory).unwrap();
+    }
 
     #[test]
     fn parts_are_selected_by_name_or_group() {
