@@ -56,7 +56,7 @@ impl Simulator for Builtin {
             op_fail: events.op_fail.clone(),
             scores: true,
             utilization: true,
-            ..Request::full(CLOCK_S, events.date)
+            ..Request::full(CLOCK_S, events.date.as_deref())
         };
         let result = catch_unwind(AssertUnwindSafe(|| sim::run(cib, &request))).map_err(|_| "panic")?;
         let run = result.map_err(|error| error.to_string())?;

@@ -16,7 +16,7 @@ use xml::Element;
 const USAGE: &str = "\
 usage: scheduler-oracle [OPTIONS] suite [NAME…]
        scheduler-oracle [OPTIONS] files FILE…
-       scheduler-oracle [OPTIONS] incidents|mutated|random|rules|clone-meta FIRST_SEED [LAST_SEED]
+       scheduler-oracle [OPTIONS] incidents|partitions|mutated|random|rules|clone-meta FIRST_SEED [LAST_SEED]
 
   --reference PROGRAM  the crm_simulate to compare with (target/pacemaker-3); not for the suite
   --candidate PROGRAM  the crm_simulate to judge (that of this source tree)
@@ -80,7 +80,8 @@ impl Args {
         }
 
         let name = case.name.replace('/', "-");
-        let date = case.date.map(|date| format!("<!-- crm_simulate -t '{date}' -->\n")).unwrap_or_default();
+        let date =
+            case.date.as_ref().map(|date| format!("<!-- crm_simulate -t '{date}' -->\n")).unwrap_or_default();
         fs::create_dir_all(dir)?;
         for (side, settled) in ["reference", "candidate"].into_iter().zip(verdict.settled) {
             if let Some(cib) = settled {
@@ -149,6 +150,9 @@ fn run() -> Result<String, Box<dyn Error>> {
             let source = match kind {
                 "incidents" => {
                     Source::Incidents(Clusters::new(inputs(&dir.join("xml")).map_err(unreadable)?))
+                }
+                "partitions" => {
+                    Source::Partitions(Clusters::divisible(inputs(&dir.join("xml")).map_err(unreadable)?))
                 }
                 "mutated" => Source::Mutated(Pool::new(inputs(&dir.join("xml")).map_err(unreadable)?)),
                 "random" => Source::Random,

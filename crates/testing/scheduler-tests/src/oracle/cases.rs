@@ -19,7 +19,7 @@ pub struct Case {
     pub name: String,
     pub cib: Document,
     /// The simulated time, unless the CIB gives it.
-    pub date: Option<&'static str>,
+    pub date: Option<String>,
 }
 
 impl Case {
@@ -32,7 +32,7 @@ impl Case {
         let text = String::from_utf8_lossy(&bytes);
         // An input that was saved with `--keep` ends with its date.
         let note = text.rsplit_once("<!-- crm_simulate -t '");
-        let date = note.and_then(|(_, rest)| rest.split('\'').next()).map(|date| &*date.to_string().leak());
+        let date = note.and_then(|(_, rest)| rest.split('\'').next()).map(str::to_string);
 
         let mut cib = portable(Document::parse_bytes(&bytes)?).ok_or("the CIB cannot be upgraded")?;
         if date.is_none() && cib.attr(cib.root(), "execution-date").is_none() {
@@ -54,7 +54,7 @@ pub fn suite_case(dir: &Path, name: &str) -> Result<(Case, String, Document), Bo
     let mut cib = Document::parse(&read("xml")?)?;
     cib::upgrade::for_decision(&mut cib)?;
 
-    let case = Case { name: format!("suite/{name}"), cib, date: suite::date(name) };
+    let case = Case { name: format!("suite/{name}"), cib, date: suite::date(name).map(str::to_string) };
     let report = format!("{}\nAssignment Scores:\n{}", read("summary")?, read("scores")?);
     Ok((case, report, Document::parse(&read("exp")?)?))
 }
@@ -63,6 +63,7 @@ pub fn suite_case(dir: &Path, name: &str) -> Result<(Case, String, Document), Bo
 #[derive(Debug)]
 pub enum Source {
     Incidents(Clusters),
+    Partitions(Clusters),
     Mutated(Pool),
     Random,
     Rules,
@@ -75,6 +76,7 @@ impl Source {
         let given = |(_, cib)| Start::given(cib);
         let (kind, start) = match self {
             Source::Incidents(clusters) => ("incidents", clusters.get(seed).map(given)),
+            Source::Partitions(clusters) => ("partitions", clusters.get(seed).map(given)),
             Source::Mutated(pool) => ("mutated", pool.mutated(seed).map(given)),
             Source::Random => ("random", Start::random(seed).ok()),
             Source::Rules => ("rules", Start::ruled(seed).ok()),
@@ -85,7 +87,7 @@ impl Source {
             return cases;
         };
 
-        let date = Some(start.date);
+        let date = Some(start.date.to_string());
         let mut dice = Dice::new(!seed);
         let mut next = portable(start.cib);
         if let Some(cib) = &mut next {
@@ -96,13 +98,14 @@ impl Source {
             let Some(mut cib) = next.take() else { break };
             let mut events = match self {
                 Source::Incidents(_) => random::happen(&mut cib, &mut dice),
+                Source::Partitions(_) => Events::default(),
                 _ if step == 0 => Events::default(),
                 _ => {
                     random::evolve(&mut cib, &mut dice);
                     random::events(&cib, &mut dice, reference)
                 }
             };
-            events.date = date;
+            events.date.clone_from(&date);
             let Some(mut cib) = portable(cib) else { break };
 
             if let Ok(mut output) = reference.run(&cib, &events) {
@@ -115,7 +118,11 @@ impl Source {
                 }
                 next = Some(output.next);
             }
-            cases.push(Case { name: format!("{kind}/{seed}-{step}"), cib, date });
+            // The history goes on without the split, so that each case divides a whole cluster.
+            if matches!(self, Source::Partitions(_)) && random::split(&mut cib, &mut dice).is_none() {
+                break;
+            }
+            cases.push(Case { name: format!("{kind}/{seed}-{step}"), cib, date: date.clone() });
         }
         cases
     }

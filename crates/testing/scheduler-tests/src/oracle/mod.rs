@@ -85,7 +85,7 @@ pub fn judge(case: &Case, candidate: &dyn Simulator, reference: &Reference<'_>) 
     let trial = Trial {
         cib: &case.cib,
         config: Configuration::new(&case.cib),
-        events: Events { date: case.date, ..Events::default() },
+        events: Events { date: case.date.clone(), ..Events::default() },
     };
     let theirs = match reference {
         Reference::Expected { report, graph } => Course::single(Answer::new(&trial.config, report, graph)),

@@ -14,7 +14,7 @@ use crate::simulator::Simulator;
 #[derive(Debug, Clone)]
 pub struct Events {
     /// The simulated time, unless the CIB gives it.
-    pub date: Option<&'static str>,
+    pub date: Option<String>,
     pub injections: Injections,
     /// Operations that fail when executed.
     pub op_fail: Vec<String>,
@@ -22,7 +22,7 @@ pub struct Events {
 
 impl Default for Events {
     fn default() -> Events {
-        Events { date: Some(NOW), injections: Injections::default(), op_fail: Vec::new() }
+        Events { date: Some(NOW.to_string()), injections: Injections::default(), op_fail: Vec::new() }
     }
 }
 
@@ -30,7 +30,8 @@ impl Events {
     /// The events as `crm_simulate` options.
     pub fn options(&self) -> Vec<String> {
         let i = &self.injections;
-        let mut out = self.date.map_or_else(Vec::new, |date| vec!["-t".to_string(), date.to_string()]);
+        let mut out =
+            self.date.as_deref().map_or_else(Vec::new, |date| vec!["-t".to_string(), date.to_string()]);
         for (option, list) in [
             ("-u", &i.node_up),
             ("-d", &i.node_down),

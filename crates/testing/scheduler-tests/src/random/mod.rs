@@ -24,7 +24,7 @@ pub use dice::Dice;
 pub use evolve::Events;
 pub(crate) use evolve::{events, evolve, set_pair};
 pub use incidents::Clusters;
-pub(crate) use incidents::happen;
+pub(crate) use incidents::{happen, split};
 pub use mutate::{Pool, inputs};
 
 use crate::simulator::{Builtin, Simulator};
@@ -80,7 +80,7 @@ pub fn own_history(seed: u64, start: Start, steps: usize, mut each: impl FnMut(u
         }
 
         let events = if number == 0 { Events::default() } else { events(&cib, &mut dice, &Builtin) };
-        let Ok(output) = Builtin.run(&cib, &Events { date: Some(date), ..events }) else { break };
+        let Ok(output) = Builtin.run(&cib, &Events { date: Some(date.to_string()), ..events }) else { break };
         cib = output.next;
         evolve(&mut cib, &mut dice);
     }

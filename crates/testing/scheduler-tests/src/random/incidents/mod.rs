@@ -5,6 +5,7 @@
 
 mod configuration;
 mod editor;
+mod partitions;
 mod status;
 
 use xml::Document;
@@ -14,6 +15,7 @@ use super::dice::Dice;
 use super::evolve::{Events, elements, values};
 use crate::simulator::portable;
 use editor::Editor;
+pub use partitions::split;
 
 /// The size of the largest input, in XML nodes. The reference is slow on larger ones.
 const MOST_NODES: usize = 325;

@@ -230,6 +230,11 @@ fn failure(editor: &mut Editor<'_>, path: &str) -> Option<()> {
     Some(())
 }
 
+pub fn connection_lost(editor: &mut Editor<'_>) -> Option<()> {
+    let entry = entry(editor, "//lrm_resource[@type='remote']", true)?;
+    record(editor, entry, "monitor", (4, 1)).map(drop)
+}
+
 /// The clone or bundle that contains the primitive of a history entry.
 fn collective_of(editor: &Editor<'_>, entry: NodeId) -> Option<NodeId> {
     let name = editor.cib.attr(entry, "id")?.split(':').next();
