@@ -311,6 +311,8 @@ enum Machine {
     Off,
     Crashed,
     OnLostHost,
+    /// A guest that is running, but whose connection is on a lost node. That node may have been acting on its resources.
+    CutOff,
 }
 
 impl Machine {
@@ -328,11 +330,14 @@ impl Machine {
             };
         };
 
+        let holders = &state.resource_state(connection).active_on;
+        let is_cut_off = launcher.managed && holders.iter().all(|holder| !state.node_state(*holder).online);
         let hosts = launcher.active_on.iter().map(|host| state.node_state(*host));
         match (launcher.failed, hosts.map(|host| host.online || !host.unclean).max()) {
             (true, _) => Machine::Crashed,
             (_, None) => Machine::Off,
             (_, Some(false)) => Machine::OnLostHost,
+            (_, Some(true)) if is_cut_off => Machine::CutOff,
             (_, Some(true)) => Machine::Unsuspected,
         }
     }
@@ -341,7 +346,9 @@ impl Machine {
         let is_connected = connection.role == Role::Started && !connection.failed;
         match (self, is_connected) {
             (Machine::Unsuspected | Machine::NeverSeen, true) => NodeCondition::Up,
-            (Machine::Unsuspected | Machine::OnLostHost, false) | (Machine::Off, _) => NodeCondition::Down,
+            (Machine::Unsuspected | Machine::OnLostHost, false) | (Machine::Off | Machine::CutOff, _) => {
+                NodeCondition::Down
+            }
             (Machine::Silent, _) => NodeCondition::Lost(FenceReason::ConnectionFailed),
             (Machine::NeverSeen, false) => NodeCondition::Lost(FenceReason::Unaccounted),
             (Machine::OnLostHost, true) | (Machine::Crashed, _) => {

@@ -70,6 +70,12 @@ pub(super) fn agent_score(board: &Board<'_>, instance: ResourceIdx, node: NodeId
             Some(launcher) => board.placement.node(launcher)?,
             None => node,
         };
+        // Without fencing, the history of a disconnected node is ignored. Its old score must not demote a healthy instance either.
+        let is_disconnected = !state.node_state(owner).online && state.node(owner).replica.is_none();
+        if is_disconnected && !state.config.options.fencing_enabled && !state.is_known(member, node) {
+            return None;
+        }
+
         let value = |name: &str| state.node_state(owner).attribute(&format!("master-{name}"));
         state
             .config

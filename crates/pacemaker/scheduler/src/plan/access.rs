@@ -104,12 +104,14 @@ fn of_remote(
     let is_at_risk = |resource: &ResourceIdx| {
         state.is_controlled(*resource) || (link.managed && own.online && !state.node(node).is_guest())
     };
-    // A connection that has only failed to deliver an operation is still worth a try, if no new one can precede the stops.
-    let is_worth_trying = own.online && (state.node(node).is_guest() || !will_connect);
     // A connection that only waits for quorum or for a prerequisite says nothing against its node.
     let is_delayed = placement.node(connection).is_some()
         && state.is_controlled(connection)
         && !state.node(node).is_guest();
+    // A connection that has only failed to deliver an operation is still worth a try, if no new one can precede the stops.
+    // So is any failed one without fencing, because nothing else would stop the resources of a partition without quorum.
+    let is_last_resort = is_delayed && !will_connect && !state.config.options.fencing_enabled;
+    let is_worth_trying = is_last_resort || (own.online && (state.node(node).is_guest() || !will_connect));
     // Once the connection is given up, nothing can show what runs on a node that has never reported.
     if own.is_unaccounted && !state.node(node).is_guest() && placement.node(connection).is_none() {
         Access::Fence(FenceReason::Unaccounted)

@@ -22,13 +22,22 @@ pub(super) fn element(cib: &Document, name: &str, id: &str) -> xml::NodeId {
 }
 
 /// Turns `n2` into a remote node whose connection has these results on `n1`.
-fn with_remote_n2(mut example: Example, results: &str) -> Schedule {
+fn with_remote_n2(example: Example, results: &str) -> Schedule {
+    edited_with_remote_n2(example, results, |_| {})
+}
+
+pub(super) fn edited_with_remote_n2(
+    mut example: Example,
+    results: &str,
+    edit: impl FnOnce(&mut Document),
+) -> Schedule {
     example.resources += &format!("<primitive id='n2' {CONNECTION}/>");
     example.history[0] +=
         &Example::default().recorded("n2", 1, results).history[0].replace(AGENT, CONNECTION);
     edited(&example, |cib| {
         cib.remove(element(cib, "node", "n2"));
         cib.set_attr(element(cib, "node_state", "n2"), "remote_node", "true");
+        edit(cib);
     })
 }
 

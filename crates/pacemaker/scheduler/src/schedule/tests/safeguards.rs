@@ -1,6 +1,6 @@
 //! Fencing and blocking in doubtful states. Unless a comment says otherwise, the expectations are those of Pacemaker 3.0.
 
-use super::planning::{CONNECTION, FENCING, edited, element};
+use super::planning::{CONNECTION, FENCING, edited, edited_with_remote_n2, element};
 use super::*;
 
 #[test]
@@ -102,4 +102,85 @@ fn a_guest_stops_without_quorum_although_a_lost_resource_should_move_into_it() {
         cib.set_attr(cib.root(), "have-quorum", "0");
     });
     assert_eq!(calls(&schedule), ["stop vm n1"]);
+}
+
+#[test]
+fn a_failed_connection_is_tried_for_the_stops_without_quorum_and_fencing() {
+    let example = Example::default().primitive("web", "").started("web", 2, 0);
+    let schedule = edited_with_remote_n2(example, "start=1@1", |cib| {
+        cib.set_attr(cib.root(), "have-quorum", "0");
+    });
+    assert_sequence(&schedule, &["web_stop_0 n2", "n2_stop_0 n1"]);
+}
+
+/// Adds XML to the first element with this name.
+fn append(cib: &mut Document, parent: &str, text: &str) {
+    let parent = cib.root_element().descendants().find(|element| element.name() == parent).unwrap().id();
+    let addition = Document::parse(text).unwrap();
+    cib.import(parent, &addition, addition.root());
+}
+
+#[test]
+fn the_old_score_of_a_disconnected_node_demotes_nothing_without_fencing() {
+    let mut example = Example { attributes: "master-db=5".into(), ..Example::default() }
+        .cloned("db", "promotable=true")
+        .recorded("db", 1, "start=0@1 promote=0@2");
+    example.resources += &format!("<primitive id='r' {CONNECTION}/>");
+    let score = pairs("instance_attributes", "master-db=10");
+    let report = format!(
+        "<node_state id='r' uname='r' remote_node='true'><transient_attributes id='r'>{score}\
+         </transient_attributes></node_state>"
+    );
+
+    let schedule = edited(&example, |cib| append(cib, "status", &report));
+    assert!(has(&schedule, "r_start_0 n1"));
+    assert_eq!(schedule.plan.cause(step(&schedule, Phase::Demote, "db:0")), None);
+}
+
+#[test]
+fn a_guest_is_recovered_if_only_its_connection_is_on_a_lost_node() {
+    let mut example = Example { options: FENCING, has_lost_n2: true, ..Example::default() }
+        .primitive("vm", "remote-node=guest")
+        .primitive("web", "")
+        .prefer("web", "guest")
+        .started("vm", 1, 0)
+        .started("guest", 2, 0);
+    example.history[1] = example.history[1].replace(AGENT, CONNECTION);
+    let [history, _] = Example::default().started("web", 1, 0).history;
+    let report = format!(
+        "<node_state id='guest' uname='guest' remote_node='true'><lrm id='guest'><lrm_resources>{history}\
+         </lrm_resources></lrm></node_state>"
+    );
+
+    let schedule = edited(&example, |cib| append(cib, "status", &report));
+    assert_sequence(&schedule, &["vm_stop_0 n1", "stonith 'reboot' guest", "web_start_0 guest"]);
+}
+
+#[test]
+fn an_instance_in_maintenance_counts_towards_promoted_max() {
+    let example = Example { attributes: "maintenance=true".into(), ..Example::default() }
+        .cloned("db", "promotable=true")
+        .recorded("db", 1, "start=0@1 promote=0@2")
+        .recorded("db", 2, "start=0@1 promote=0@2");
+    let preference = "<rsc_location id='l' rsc='db-clone' role='Promoted' node='n2' score='100'/>";
+
+    let schedule = edited(&example, |cib| append(cib, "constraints", preference));
+    let tasks: Vec<_> = schedule.agent_calls().map(|call| format!("{} {}", call.task, call.node)).collect();
+    assert_eq!(tasks, ["demote n2"]);
+}
+
+/// Pacemaker exceeds the limit if the node in maintenance comes later in the status section.
+#[test]
+fn an_instance_in_maintenance_counts_towards_clone_max() {
+    let example = Example { attributes: "maintenance=true".into(), ..Example::default() }
+        .cloned("db", "clone-max=1")
+        .started("db", 1, 0)
+        .started("db", 2, 0);
+    for last in ["n1", "n2"] {
+        let schedule = edited(&example, |cib| {
+            let report = element(cib, "node_state", last);
+            cib.move_to(report, cib.parent(report).unwrap(), None);
+        });
+        assert!(has(&schedule, "db_stop_0 n2"));
+    }
 }
