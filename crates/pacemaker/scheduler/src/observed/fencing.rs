@@ -164,7 +164,7 @@ pub(crate) fn is_possible_among(
     // A remote node that appears to be online may be connected to another partition by now.
     let mut hosts =
         state.config.nodes.indices().filter(|host| state.node(*host).is_cluster_node() && may_connect(*host));
-    let is_ours = if state.node(node).is_cluster_node() {
+    let is_ours = if state.node(node).connection.is_none() {
         is_online(node)
     } else {
         options.fence_remote_without_quorum || hosts.all(is_online)

@@ -184,3 +184,17 @@ fn an_instance_in_maintenance_counts_towards_clone_max() {
         assert!(has(&schedule, "db_stop_0 n2"));
     }
 }
+
+#[test]
+fn a_remote_node_without_a_connection_is_fenced_only_with_quorum() {
+    let example =
+        Example { options: FENCING, ..Example::default() }.primitive("web", "").started("web", 2, 0);
+    for (quorum, is_fenced) in [("1", true), ("0", false)] {
+        let schedule = edited(&example, |cib| {
+            cib.set_attr(cib.root(), "have-quorum", quorum);
+            cib.set_attr(element(cib, "node", "n2"), "type", "remote");
+            cib.set_attr(element(cib, "node_state", "n2"), "remote_node", "true");
+        });
+        assert_eq!(has(&schedule, "stonith 'reboot' n2"), is_fenced);
+    }
+}
