@@ -68,6 +68,8 @@ pub(crate) struct Ordering {
     pub first_phase: Phase,
     /// How many of `first` are enough, if not all are required.
     pub at_least: Option<usize>,
+    /// `first` is a set with `sequential=true`.
+    pub is_sequence: bool,
     pub then: ResourceIdx,
     pub then_phase: Phase,
     pub kind: OrderingKind,
@@ -75,12 +77,18 @@ pub(crate) struct Ordering {
 }
 
 impl Ordering {
+    /// Whether a member of `first` is an alternative that a later one depends on.
+    pub fn is_early_alternative(&self, first: ResourceIdx) -> bool {
+        self.is_sequence && self.at_least.is_some() && self.first.last() != Some(&first)
+    }
+
     /// A mandatory and symmetrical ordering of the same phase of two resources.
     pub fn new(first: ResourceIdx, then: ResourceIdx, phase: Phase) -> Ordering {
         Ordering {
             first: vec![first],
             first_phase: phase,
             at_least: None,
+            is_sequence: false,
             then,
             then_phase: phase,
             kind: OrderingKind::Mandatory,
@@ -126,6 +134,7 @@ impl Style {
             first: first.to_vec(),
             first_phase,
             at_least: None,
+            is_sequence: false,
             then,
             then_phase,
             kind: self.kind,
@@ -176,12 +185,24 @@ pub(super) fn read<'a>(
         None => usize::from(flag(constraint, "require-all") == Some(false)),
         text => parse_uint(text) as usize,
     });
-    for then in side("then")? {
+    // The clone itself demands the minimum, whatever the kind. A tag or template stands for a set, whose kind holds.
+    let kind =
+        if references.is_list(required(constraint, "then")?) { style.kind } else { OrderingKind::Mandatory };
+    let dependents = side("then")?;
+    if style.kind == OrderingKind::Serialize {
+        // The members of a tag or template must not overlap with each other either.
+        for (members, phase) in [(&first, first_phase), (&dependents, then_phase)] {
+            for (position, &member) in members.iter().enumerate().skip(1) {
+                out.orderings.push(style.ordering(&members[..position], phase, member, phase));
+            }
+        }
+    }
+
+    for then in dependents {
         out.orderings.push(match clone.filter(|_| minimum > 0) {
             Some(clone) => Ordering {
                 at_least: Some(minimum),
-                // The clone itself demands the minimum, whatever the kind of the constraint.
-                kind: OrderingKind::Mandatory,
+                kind,
                 ..style.ordering(&clone.children, first_phase, then, then_phase)
             },
             None => style.ordering(&first, first_phase, then, then_phase),
@@ -198,6 +219,7 @@ fn read_sets(
 ) -> Result<(), Defect> {
     // What the previous set demands of the next: its resources, their phase, and how many are enough.
     let mut previous: Option<(Vec<ResourceIdx>, Phase, Option<usize>)> = None;
+    let mut follows_sequence = false;
     for set in sets {
         let members = resources(references, &set.members)?;
         let own_phase = phase(set.element.attr("action"), Phase::Start)?;
@@ -220,11 +242,13 @@ fn read_sets(
             {
                 out.push(Ordering {
                     at_least: *at_least,
+                    is_sequence: follows_sequence,
                     ..style.ordering(first, *first_phase, member, own_phase)
                 });
             }
         }
 
+        follows_sequence = has_ends;
         previous = Some(match members.last() {
             _ if flag(set.element, "require-all") == Some(false) => (members, own_phase, Some(1)),
             Some(&last) if has_ends => (vec![last], own_phase, None),

@@ -3,6 +3,7 @@
 use cib_model::fast_hash::FastMap;
 
 use super::ActionIdx;
+use crate::Messages;
 use crate::ids::{Idx, IndexVec};
 
 /// The most edges that are followed to prove that dispensable edges close no loop. The unproven ones are dropped.
@@ -33,14 +34,18 @@ pub(super) struct Edge {
 type Links = IndexVec<ActionIdx, Vec<ActionIdx>>;
 
 /// The inputs of each action, and for each action that never becomes ready a member of the loop that it waits for.
-pub(super) fn resolve(count: usize, mut edges: Vec<Edge>) -> (Links, FastMap<ActionIdx, ActionIdx>) {
+pub(super) fn resolve(
+    count: usize,
+    mut edges: Vec<Edge>,
+    messages: &mut Messages,
+) -> (Links, FastMap<ActionIdx, ActionIdx>) {
     let mut is_stalled = stalled(count, edges.iter().map(|edge| (edge.first, edge.then)));
     if is_stalled.iter().any(|is_stalled| *is_stalled) {
         // An action in a loop stalls in both directions.
         let precedes_loop = stalled(count, edges.iter().map(|edge| (edge.then, edge.first)));
         let suspects =
             edges.extract_if(.., |edge| is_stalled[edge.first] && precedes_loop[edge.then]).collect();
-        edges.append(&mut without_avoidable_loops(count, suspects));
+        edges.append(&mut without_avoidable_loops(count, suspects, messages));
         is_stalled = stalled(count, edges.iter().map(|edge| (edge.first, edge.then)));
     }
 
@@ -77,12 +82,17 @@ fn stalled(count: usize, edges: impl Iterator<Item = (ActionIdx, ActionIdx)>) ->
     missing.iter().map(|count| *count > 0).collect()
 }
 
+/// For each action, whether the required edges alone stall it.
+pub(super) fn hopeless(count: usize, edges: &[Edge]) -> IndexVec<ActionIdx, bool> {
+    let required = edges.iter().filter(|edge| edge.strength == Strength::Required);
+    stalled(count, required.map(|edge| (edge.first, edge.then)))
+}
+
 /// Keeps the required edges, and then each other edge that closes no loop, the strongest first.
-fn without_avoidable_loops(count: usize, mut edges: Vec<Edge>) -> Vec<Edge> {
+fn without_avoidable_loops(count: usize, mut edges: Vec<Edge>, messages: &mut Messages) -> Vec<Edge> {
     edges.sort_unstable();
     edges.dedup();
-    let required = edges.iter().filter(|edge| edge.strength == Strength::Required);
-    let is_hopeless = stalled(count, required.map(|edge| (edge.first, edge.then)));
+    let is_hopeless = hopeless(count, &edges);
 
     let mut successors = Links::filled(Vec::new(), count);
     let mut last_search = vec![0; count];
@@ -106,6 +116,11 @@ fn without_avoidable_loops(count: usize, mut edges: Vec<Edge>) -> Vec<Edge> {
         successors[edge.first].push(edge.then);
         true
     });
+
+    if steps > SEARCH_STEPS_MAX {
+        messages
+            .situation("Some optional orderings are ignored because their loops are too large to examine");
+    }
     edges
 }
 

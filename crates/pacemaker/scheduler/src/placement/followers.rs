@@ -131,15 +131,27 @@ pub(super) fn wishes(board: &Board<'_>, unit: Unit, mut scores: Scores) -> Vec<W
             matches!(unit, Unit::Promoted(_)) && board.state.resource(follower.resource()).parent.is_some();
         if is_new && (is_granted || is_passed_over) {
             links += board.relations.dependents(follower).len();
-            if path.optional_links < OPTIONAL_LINKS_MAX
-                && path.reversals < REVERSALS_MAX
-                && links <= INDIRECT_LINKS_MAX
-            {
-                extend(board, follower, Some(path), &mut paths);
+            if path.optional_links < OPTIONAL_LINKS_MAX && path.reversals < REVERSALS_MAX {
+                if links <= INDIRECT_LINKS_MAX {
+                    extend(board, follower, Some(path), &mut paths);
+                } else {
+                    board.truncated_walk.get_or_init(|| unit.resource());
+                }
             }
         }
     }
     granted
+}
+
+/// Warns once, because all members of a large set reach the limit.
+pub(super) fn report_limit(board: &mut Board<'_>) {
+    if let Some(&primary) = board.truncated_walk.get() {
+        let id = &board.state.resource(primary).id;
+        board.placement.messages.warning(format!(
+            "The dependents of {id} have more than {INDIRECT_LINKS_MAX} colocations, so its placement may ignore \
+             the preferences of indirect dependents; use smaller colocation sets"
+));
+    }
 }
 
 /// Whether a follower has one node left. Unless its service is at stake, a node that is down still counts, so that its loss moves no primary.

@@ -15,6 +15,7 @@ mod table;
 mod tickets;
 mod units;
 
+use std::cell::OnceCell;
 use std::cmp::Ordering;
 
 use base::Score;
@@ -34,7 +35,7 @@ use crate::constraints::{Colocation, ColocationIdx, Constraints};
 use crate::ids::IndexVec;
 use crate::node_map::{NodeMask, Scores};
 use crate::observed::FenceReason;
-use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
+use crate::{ClusterState, Messages, NodeIdx, ResourceIdx, Role};
 
 /// Where and how a primitive should run. Its score table has the reasons.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,6 +54,7 @@ pub struct Placement {
     available: NodeMask,
     remaining: IndexVec<NodeIdx, Amounts>,
     decided: Vec<ResourceIdx>,
+    pub(crate) messages: Messages,
 }
 
 impl Placement {
@@ -121,6 +123,8 @@ struct Board<'a> {
     load: IndexVec<NodeIdx, u32>,
     /// The position of each node in the order of names.
     rank: IndexVec<NodeIdx, usize>,
+    /// The first resource whose followers had too many colocations to examine.
+    truncated_walk: OnceCell<ResourceIdx>,
 }
 
 pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
@@ -171,6 +175,7 @@ impl<'a> Board<'a> {
                 .collect(),
             remaining: state.observed.nodes.iter().map(|node| Amounts::of(&node.capacity)).collect(),
             decided: Vec::new(),
+            messages: Messages::default(),
         };
 
         let mut by_name = config.node_order.clone();
@@ -188,6 +193,7 @@ impl<'a> Board<'a> {
             placement,
             is_decided: vec![false; Unit::slots(state)],
             turns: Vec::new(),
+            truncated_walk: OnceCell::new(),
             load: IndexVec::filled(0, config.nodes.len()),
             rank,
         }
@@ -202,6 +208,7 @@ impl<'a> Board<'a> {
             }
             self.is_decided[unit.slot()] = true;
         }
+        followers::report_limit(self);
     }
 
     /// The available nodes that a table permits.

@@ -1,5 +1,7 @@
 //! Finds the steps that are needed: those that lead to each goal, and the restarts that they force on dependents.
 
+use std::collections::BTreeSet;
+
 use base::Task;
 use cib_model::status::Record;
 
@@ -8,6 +10,7 @@ use super::migrations::{self, Migrations};
 use super::needs::{Bond, Need, Scope};
 use super::{Obstacle, Outline, Phase, Solution, Step, goals};
 use crate::config::MultipleActive;
+use crate::constraints::Ordering;
 use crate::digest::Drift;
 use crate::placement::{Placement, Target};
 use crate::{ClusterState, NodeIdx, Recheck, ResourceIdx, Role};
@@ -63,6 +66,7 @@ pub(super) fn solve(
     state: &ClusterState,
     placement: &Placement,
     outline: &Outline,
+    orderings: &[Ordering],
     needs: &[Need<'_>],
     shortfalls: &Solution<Obstacle>,
 ) -> (Solution<Cause>, Migrations) {
@@ -96,9 +100,14 @@ pub(super) fn solve(
             add_suspensions(state, rules, needs, shortfalls, &delays);
         }
 
+        let last_resorts = last_resorts(state, orderings, shortfalls);
         for need in needs {
             if !migrations.contains_key(&need.dependent.resource) {
-                add_repetition(state, outline, rules, need);
+                let pair = [need.prerequisite.resource, state.config.top(need.dependent.resource)];
+                let is_spared = last_resorts.contains(&pair) && need.dependent.phase == Phase::Start;
+                if !is_spared {
+                    add_repetition(state, outline, rules, need);
+                }
             } else if need.bond == Bond::Lasting
                 && need.prerequisite.phase == Phase::Start
                 && !matches!(need.scope, Scope::AtLeast(..))
@@ -119,6 +128,32 @@ pub(super) fn solve(
         causes.insert(Phase::Start.of(primitive), Cause::Move);
     }
     (causes, migrations)
+}
+
+/// Each failed resource with the only member that is left of its sequence of alternatives. If that member is also ordered after
+/// the resource, it must not restart for the recovery, because neither could start again.
+fn last_resorts(
+    state: &ClusterState,
+    orderings: &[Ordering],
+    shortfalls: &Solution<Obstacle>,
+) -> BTreeSet<[ResourceIdx; 2]> {
+    let mut pairs = BTreeSet::new();
+    for ordering in orderings.iter().filter(|ordering| {
+        ordering.is_sequence && [ordering.first_phase, ordering.then_phase] == [Phase::Start; 2]
+    }) {
+        if !state.config.primitives(ordering.then).any(|primitive| state.resource_state(primitive).failed) {
+            continue;
+        }
+
+        let mut left = ordering.first.clone();
+        left.retain(|first| !shortfalls.has(Phase::Start.of(*first)));
+        if let [only] = left[..]
+            && ordering.is_early_alternative(only)
+        {
+            pairs.insert([ordering.then, only]);
+        }
+    }
+    pairs
 }
 
 /// A dependent must not keep its role while its primary, or too many alternatives, wait for a joining node. It has to take the

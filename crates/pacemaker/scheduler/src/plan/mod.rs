@@ -10,6 +10,7 @@ mod access;
 mod causes;
 mod goals;
 mod implications;
+mod loops;
 mod migrations;
 mod needs;
 mod obstacles;
@@ -30,7 +31,7 @@ use crate::digest::{Drift, Subject};
 use crate::ids::{Idx, IndexVec};
 use crate::observed::{FenceReason, Migration};
 use crate::placement::{Placement, ScoreReason, Target};
-use crate::{ClusterState, NodeIdx, Recheck, ResourceIdx, Role};
+use crate::{ClusterState, Messages, NodeIdx, Recheck, ResourceIdx, Role};
 
 /// A configured or implied ordering.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -132,12 +133,14 @@ pub struct Plan {
     causes: Solution<Cause>,
     obstacles: Solution<Obstacle>,
     migrations: FastMap<ResourceIdx, Migration>,
+    pub(crate) messages: Messages,
     pub(crate) recheck: Recheck,
 }
 
 pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placement) -> Plan {
     let mut recheck = constraints.recheck;
-    let orderings = needs::all_orderings(state, constraints);
+    let mut messages = Messages::default();
+    let orderings = needs::all_orderings(state, constraints, placement, &mut messages);
     let needs = needs::collect(state, placement, &orderings);
 
     let shortfalls = goals::shortfalls(state, placement, &needs, &[]);
@@ -155,9 +158,9 @@ pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placeme
     let postponed = probes::postponed_starts(state, &probes, &access);
     let outline = Outline { goals, access, probes, postponed, unfencing, drift };
 
-    let (causes, migrations) = causes::solve(state, placement, &outline, &needs, &shortfalls);
+    let (causes, migrations) = causes::solve(state, placement, &outline, &orderings, &needs, &shortfalls);
     let obstacles = obstacles::solve(state, placement, &outline, &needs, &shortfalls, &causes, &migrations);
-    Plan { outline, orderings, causes, obstacles, migrations, recheck }
+    Plan { outline, orderings, causes, obstacles, migrations, messages, recheck }
 }
 
 /// Whether `stop-all-resources` or a colocation leaves no node to the whole collective of a primitive.

@@ -6,7 +6,7 @@ use cib_model::fast_hash::FastMap;
 use super::{OrderingIdx, Phase, Step};
 use crate::constraints::{ColocationIdx, Constraints, Ordering, OrderingKind};
 use crate::placement::Placement;
-use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
+use crate::{ClusterState, Messages, NodeIdx, ResourceIdx, Role};
 
 /// A step of a primitive is possible only after a step of other resources.
 pub(super) struct Need<'a> {
@@ -54,9 +54,16 @@ impl Need<'_> {
 }
 
 /// The configured orderings, and those that groups, bundles and launchers imply. Their position in the configuration is lost.
-pub(super) fn all_orderings(state: &ClusterState, constraints: &Constraints) -> Vec<Ordering> {
+pub(super) fn all_orderings(
+    state: &ClusterState,
+    constraints: &Constraints,
+    placement: &Placement,
+    messages: &mut Messages,
+) -> Vec<Ordering> {
     let mut all = constraints.orderings.clone();
     all.sort();
+    super::loops::relax(state, placement, &mut all, messages);
+
     for (index, resource) in state.config.resources.enumerate() {
         if resource.as_group().is_some_and(|group| group.ordered) {
             for pair in resource.children.windows(2) {
@@ -154,6 +161,12 @@ impl<'a> Collector<'a, '_> {
 
             for &first in ordering.first.iter().filter(|first| **first != ordering.then) {
                 let prerequisite = ordering.first_phase.of(first);
+                // A member must not stop or restart for the later members of its own group.
+                if state.resource(ordering.then).parent == Some(first)
+                    && ordering.first_phase == ordering.then_phase
+                {
+                    continue;
+                }
                 let Some(performer) = performer(state, prerequisite) else { continue };
                 let site = self.placement.site(state, primitive).or_else(|| state.current_node(primitive));
                 let local = site.and_then(|site| self.locals.get(&(performer, site)).copied());

@@ -135,8 +135,10 @@ fn suits(operation: &Operation, next_role: Role) -> bool {
 fn is_withdrawn(draft: &Draft<'_>, primitive: ResourceIdx, presence: &Presence, is_configured: bool) -> bool {
     let state = draft.state;
     let condition = state.node_state(presence.node);
-    let is_suspended =
-        presence.is_active() && (state.resource_state(primitive).maintenance || condition.maintenance);
+    // An unfinished migration may have brought the resource to a node whose history does not show it.
+    let is_present =
+        presence.is_active() || state.resource_state(primitive).active_on.contains(&presence.node);
+    let is_suspended = is_present && (state.resource_state(primitive).maintenance || condition.maintenance);
     // The stop ends the operation anyway.
     let is_leaving =
         draft.placement.node(primitive).is_none() && draft.plan.cause(Phase::Stop.of(primitive)).is_some();

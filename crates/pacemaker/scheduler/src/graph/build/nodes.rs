@@ -2,7 +2,7 @@
 
 use super::{Action, ActionIdx, Draft, Strength, Work, collectives};
 use crate::config::Requires;
-use crate::graph::Power;
+use crate::graph::{Power, Round};
 use crate::ids::IndexVec;
 use crate::plan::{Access, Phase, unfencing};
 use crate::{ClusterState, NodeIdx, ResourceIdx};
@@ -108,9 +108,14 @@ fn fence(draft: &mut Draft<'_>, node: NodeIdx) -> Option<ActionIdx> {
     // A probe may yet find the guest running on another node.
     draft.order(&draft.probes(launcher), &draft.entries(Phase::Stop.of(connection)), Strength::Speculative);
     // The bundle's demotions include the one that this fencing implies, so only the others can precede the stop.
+    // The announcement precedes it too, unless fencing is enabled: a peer that hangs must not delay a fencing.
+    let announcement = Work::Notify(Round { phase: Phase::Demote, is_after: false });
+    let precedes = |action: &Action| {
+        action.work == Work::Role(Phase::Demote)
+            || (action.work == announcement && !state.config.options.fencing_enabled)
+    };
     for sibling in state.config.primitives(state.config.top(launcher)) {
-        let demotions =
-            draft.select(sibling, |action| action.work == Work::Role(Phase::Demote) && !action.is_pseudo);
+        let demotions = draft.select(sibling, |action| precedes(action) && !action.is_pseudo);
         draft.order(&demotions, &draft.entries(Phase::Stop.of(launcher)), Strength::Speculative);
     }
     for resource in [connection, launcher] {

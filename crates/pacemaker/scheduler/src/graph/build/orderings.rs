@@ -28,6 +28,23 @@ pub(super) fn add(draft: &mut Draft<'_>) {
         let strength =
             if ordering.kind == OrderingKind::Mandatory { Strength::Required } else { Strength::Preferred };
         for first in ordering.first.iter().map(|first| ordering.first_phase.of(*first)) {
+            if is_nested(draft, first, then) {
+                let [one, other] = [first, then].map(|step| &config.resources[step.resource].id);
+                draft.messages.situation(format!(
+                    "{other} cannot wait for {one} because one contains the other; remove their ordering"
+                ));
+                continue;
+            }
+            if let Some(instances) = instances_outside(draft, first, then) {
+                for instance in instances {
+                    draft.order_steps(instance, then, strength);
+                    if ordering.is_symmetrical {
+                        draft.order_steps(then.inverse(), instance.inverse(), Strength::Preferred);
+                    }
+                }
+                continue;
+            }
+
             draft.order_steps(first, then, strength);
             order_migrations(draft, first, then, strength);
             // What a start would wait for also precedes the promotion of an instance that is running already.
@@ -40,11 +57,18 @@ pub(super) fn add(draft: &mut Draft<'_>) {
                     || is_already_lost(draft, first.resource)
                     || (fencers.contains(&draft.state.config.top(first.resource))
                         && !draft.state.resource(then.resource).is_connection);
+                let position = draft.edges.len();
                 draft.order_steps(
                     then.inverse(),
                     first.inverse(),
                     if gives_way { Strength::Helpful } else { strength },
                 );
+                if !gives_way
+                    && ordering.is_early_alternative(first.resource)
+                    && !draft.spans.contains_key(&then)
+                {
+                    draft.yielding.extend(position..draft.edges.len());
+                }
             }
         }
     }
@@ -52,6 +76,32 @@ pub(super) fn add(draft: &mut Draft<'_>) {
     if draft.state.config.options.placement_strategy != PlacementStrategy::Default {
         release_capacity(draft);
     }
+}
+
+fn is_nested(draft: &Draft<'_>, first: Step, then: Step) -> bool {
+    let contains =
+        |whole: Step, part: Step| draft.state.resource(part.resource).parent == Some(whole.resource);
+    first.phase == then.phase && (contains(first, then) || contains(then, first))
+}
+
+/// If a connection is ordered after a clone that has an instance on its node: the starts of the other instances, of which one
+/// has to run. The connection cannot wait for the instance that needs it.
+fn instances_outside(draft: &Draft<'_>, first: Step, then: Step) -> Option<Vec<Step>> {
+    let Draft { state, plan, .. } = *draft;
+    let node = state.resource(then.resource).remote_node?;
+    if [first.phase, then.phase] != [Phase::Start; 2] || state.resource(first.resource).as_clone().is_none() {
+        return None;
+    }
+
+    let (inside, outside): (Vec<_>, Vec<_>) = state
+        .config
+        .primitives(first.resource)
+        .partition(|primitive| plan.destination(*primitive) == Some(node));
+    let would_stall =
+        plan.performs(then) && inside.iter().any(|primitive| plan.performs(Phase::Start.of(*primitive)));
+    let has_other = outside.iter().any(|primitive| plan.destination(*primitive).is_some());
+    (would_stall && has_other)
+        .then(|| outside.into_iter().map(|primitive| Phase::Start.of(primitive)).collect())
 }
 
 /// A fenced resource or a broken connection serves no dependent any more, and a dependent on a remote node may need its

@@ -22,7 +22,7 @@ pub(super) fn element(cib: &Document, name: &str, id: &str) -> xml::NodeId {
 }
 
 /// Turns `n2` into a remote node whose connection has these results on `n1`.
-fn with_remote_n2(example: Example, results: &str) -> Schedule {
+pub(super) fn with_remote_n2(example: Example, results: &str) -> Schedule {
     edited_with_remote_n2(example, results, |_| {})
 }
 
