@@ -63,10 +63,9 @@ pub(super) fn add(draft: &mut Draft<'_>) {
                     first.inverse(),
                     if gives_way { Strength::Helpful } else { strength },
                 );
-                if !gives_way
-                    && ordering.is_early_alternative(first.resource)
-                    && !draft.spans.contains_key(&then)
-                {
+                // If both restarted, their starts would stall in the same loop.
+                let is_final = !draft.spans.contains_key(&first) || !draft.spans.contains_key(&then);
+                if !gives_way && is_final && ordering.is_early_alternative(first.resource) {
                     draft.yielding.extend(position..draft.edges.len());
                 }
             }
