@@ -12,7 +12,7 @@ use super::definition::{Templates, present};
 use super::draft::{self, Draft, INSTANCES_MAX};
 use super::tree::{insert, link_node};
 use super::{Bundle, Configuration, Definition, Details, Kind, Operation, Replica, Resource, meta, nodes};
-use crate::ResourceIdx;
+use crate::{Messages, ResourceIdx};
 
 const AUTHKEY: &str = "/etc/pacemaker/authkey";
 const DEFAULT_CONTROL_PORT: &str = "3121";
@@ -25,55 +25,75 @@ pub(super) fn add(
     element: Element<'_>,
     templates: &Templates<'_>,
 ) -> Option<ResourceIdx> {
-    let definition = Definition::read(element, templates, &mut config.messages)?;
-    let source = Source::of(element)?;
-    let mut details = source.limits();
-    if details.replicas_max > INSTANCES_MAX {
-        config.messages.error(format!("Bundle {} has more than {INSTANCES_MAX} replicas", source.id));
-        return None;
-    }
-    let mut bundle = meta::resolve(config, definition, Kind::Bundle, &[]);
-    bundle.is_unique = details.replicas_per_host > 1;
-    let mut inner = None;
-    if source.has_primitive {
-        if source.first_address().is_none() {
-            if source.network("control-port").is_none() {
-                config.messages.error(format!(
-                    "Cannot control the resource in {} without either ip-range-start or control-port",
-                    source.id
-                ));
-                return None;
-            }
-            if details.replicas_per_host > 1 {
-                config.messages.error(format!(
-                    "Specifying the 'control-port' for {} requires 'replicas-per-host=1'",
-                    source.id
-                ));
-            }
-            details.replicas_per_host = 1;
+    Some(BundleDraft::read(config, element, templates)?.expand(config))
+}
+
+/// A valid bundle that is not yet part of the configuration. An invalid one therefore leaves no parts or nodes behind.
+struct BundleDraft<'a> {
+    source: Source<'a>,
+    resource: Resource,
+    bundle: Bundle,
+    /// The clone of the primitive, if there is one.
+    service: Option<Draft>,
+}
+
+impl<'a> BundleDraft<'a> {
+    fn read(
+        config: &mut Configuration,
+        element: Element<'a>,
+        templates: &Templates<'_>,
+    ) -> Option<BundleDraft<'a>> {
+        let definition = Definition::read(element, templates, &mut config.messages)?;
+        let source = Source::of(element)?;
+        let mut bundle = source.limits();
+        if bundle.replicas_max > INSTANCES_MAX {
+            config.messages.error(format!("Bundle {} has more than {INSTANCES_MAX} replicas", source.id));
+            return None;
         }
-        inner = Some(draft::clone(config, source.inner_clone(&details), element, templates, &[&bundle])?);
-    }
-    let count = inner
-        .as_ref()
-        .and_then(|clone| clone.resource.as_clone())
-        .map_or(details.replicas_max, |clone| clone.max);
-    let addresses = source.addresses(count);
-    let index = insert(config, Draft { resource: bundle.clone(), parts: Vec::new() }, None, None);
-    for number in 0..addresses.len() {
-        let replica = add_replica(config, &source, (index, &bundle), &addresses, number);
-        details.containers.push(replica.container);
-        details.replicas.push(replica);
-    }
-    if let Some(inner) = inner {
-        let clone = insert(config, inner, Some(index), None);
-        details.inner_clone = Some(clone);
-        for (replica, instance) in details.replicas.iter_mut().zip(config.resources[clone].children.clone()) {
-            attach_instance(config, replica, instance, clone, index);
+
+        let resource = Resource {
+            is_unique: bundle.replicas_per_host > 1,
+            details: Details::Bundle(Box::new(bundle.clone())),
+            ..meta::resolve(config, definition, Kind::Bundle, &[])
+        };
+        if !source.has_primitive {
+            return Some(BundleDraft { source, resource, bundle, service: None });
         }
+
+        bundle.replicas_per_host =
+            source.reachable_per_host(bundle.replicas_per_host, &mut config.messages)?;
+        let service = draft::clone(config, source.inner_clone(&bundle), element, templates, &[&resource])?;
+        Some(BundleDraft { source, resource, bundle, service: Some(service) })
     }
-    config.resources[index].details = Details::Bundle(Box::new(details));
-    Some(index)
+
+    /// There is one replica for each instance of the primitive, whose agent may allow fewer than are configured.
+    fn replica_count(&self) -> u32 {
+        let clone = self.service.as_ref().and_then(|service| service.resource.as_clone());
+        clone.map_or(self.bundle.replicas_max, |clone| clone.max)
+    }
+
+    fn expand(self, config: &mut Configuration) -> ResourceIdx {
+        let addresses = self.source.addresses(self.replica_count());
+        let BundleDraft { source, resource, mut bundle, service } = self;
+        let index = insert(config, Draft { resource: resource.clone(), parts: Vec::new() }, None, None);
+        for number in 0..addresses.len() {
+            let replica = add_replica(config, &source, (index, &resource), &addresses, number);
+            bundle.containers.push(replica.container);
+            bundle.replicas.push(replica);
+        }
+
+        if let Some(service) = service {
+            let clone = insert(config, service, Some(index), None);
+            let instances = config.resources[clone].children.clone();
+            for (replica, instance) in bundle.replicas.iter_mut().zip(instances) {
+                attach_instance(config, replica, instance, clone, index);
+            }
+            bundle.inner_clone = Some(clone);
+        }
+
+        config.resources[index].details = Details::Bundle(Box::new(bundle));
+        index
+    }
 }
 
 /// Adds the resources that make up one replica.
@@ -182,6 +202,26 @@ impl<'a> Source<'a> {
 
     fn control_port(&self) -> &'a str {
         self.network("control-port").unwrap_or(DEFAULT_CONTROL_PORT)
+    }
+
+    /// To how many of the `wanted` replicas on one host the cluster can connect. `None` if it can reach none.
+    fn reachable_per_host(&self, wanted: u32, messages: &mut Messages) -> Option<u32> {
+        let id = self.id;
+        match (self.first_address(), self.network("control-port")) {
+            (None, None) => {
+                messages.error(format!(
+                    "Cannot control the resource in {id} without either ip-range-start or control-port"
+                ));
+                None
+            }
+            // The replicas would share the host's address and the port.
+            (None, Some(_)) if wanted > 1 => {
+                messages
+                    .error(format!("Specifying the 'control-port' for {id} requires 'replicas-per-host=1'"));
+                Some(1)
+            }
+            _ => Some(wanted),
+        }
     }
 
     /// How many replicas there are in all, on one host, and in the promoted role.

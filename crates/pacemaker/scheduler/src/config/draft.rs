@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use base::{is_true, parse_bool};
-use cib_model::text::min_int;
+use cib_model::text::{Table, min_int};
 use xml::Element;
 
 use super::definition::Templates;
@@ -110,64 +110,120 @@ pub(super) fn clone(
         config.messages.error(format!("Clone {} has no resource to clone", definition.id));
         return None;
     };
-    let mut resource = meta::resolve(config, definition, Kind::Clone, ancestors);
-    let (id, node_count) = (resource.id.clone(), config.nodes.len() as u32);
-    let meta = Arc::make_mut(&mut resource.meta);
-    let limit = |name| meta.get(name).map(|text| min_int(Some(text), 0).unsigned_abs());
-    let mut settings = CloneSettings {
-        max: limit("clone-max").unwrap_or(node_count.max(1)),
-        node_max: limit("clone-node-max").unwrap_or(1),
-        promoted_max: limit("promoted-max").or(limit("master-max")).unwrap_or(1),
-        promoted_node_max: limit("promoted-node-max").or(limit("master-node-max")).unwrap_or(1),
-        ordered: meta.get("ordered").is_some_and(is_true),
-        overruled_uniqueness: None,
-    };
-    resource.is_unique = meta.get("globally-unique").map_or(settings.node_max > 1, is_true);
-    if !resource.is_unique && settings.node_max > 1 {
-        config.messages.error(format!(
-            "Ignoring clone-node-max of {} for {id} because an anonymous clone has at most one instance per node",
-            settings.node_max
-        ));
-        settings.node_max = 1;
-    }
-    let most = INSTANCES_MAX.max(node_count);
-    if settings.max > most {
-        config
-            .messages
-            .warning(format!("Limiting {id} to {most} instances: clone-max {} is too large", settings.max));
-        settings.max = most;
-    }
-    // A little stickiness keeps instances from changing places for no gain.
-    meta.set("globally-unique", resource.is_unique.to_string());
-    meta.add("resource-stickiness", "1");
-    resource.details = Details::Clone(settings);
+    let mut clone = EmptyClone::new(config, definition, ancestors);
+    clone.enforce_limits(&mut config.messages);
 
-    let mut instance = read(config, content, templates, &[&[&resource], ancestors].concat())?;
-    Arc::make_mut(&mut instance.resource.meta).add("clone-max", settings.max.to_string());
+    let ancestors = [&[&clone.resource], ancestors].concat();
+    let mut instance = read(config, content, templates, &ancestors)?;
+    Arc::make_mut(&mut instance.resource.meta).add("clone-max", clone.settings.max.to_string());
 
-    let mut overruled_uniqueness = instance.force_anonymous();
-    if resource.is_promotable {
-        // The members that were rejected as not promotable count too.
-        let ancestors = [&[&instance.resource, &resource], ancestors].concat();
-        let members = content
-            .children_named("primitive")
-            .filter_map(|member| Definition::read(member, templates, &mut Messages::default()));
-        for member in members.filter(|member| !can_be_unique(member)) {
-            let (meta, source) = meta::effective_meta(config, &member, &ancestors);
-            if meta.get("globally-unique").is_some_and(is_true) {
-                overruled_uniqueness = overruled_uniqueness.max(Some(source));
-            }
+    let of_rejected = uniqueness_of_rejected_members(config, content, templates, &instance, &ancestors);
+    if let Some(source) = instance.force_anonymous().max(of_rejected) {
+        clone.overrule_uniqueness(source, &mut config.messages);
+    }
+    Some(clone.filled_with(instance))
+}
+
+/// A clone that does not have its primitive or group yet.
+struct EmptyClone {
+    resource: Resource,
+    settings: CloneSettings,
+    node_count: u32,
+}
+
+impl EmptyClone {
+    fn new(config: &mut Configuration, definition: Definition, ancestors: &[&Resource]) -> EmptyClone {
+        let node_count = config.nodes.len() as u32;
+        let mut resource = meta::resolve(config, definition, Kind::Clone, ancestors);
+        let settings = requested_settings(&resource.meta, node_count);
+        // The content has to see that its ancestor is a clone.
+        resource.details = Details::Clone(settings);
+
+        // The instances inherit these defaults. The stickiness keeps them from swapping nodes.
+        let meta = Arc::make_mut(&mut resource.meta);
+        meta.add("globally-unique", (settings.node_max > 1).to_string());
+        meta.add("resource-stickiness", "1");
+        resource.is_unique = meta.get("globally-unique").is_some_and(is_true);
+        EmptyClone { resource, settings, node_count }
+    }
+
+    fn enforce_limits(&mut self, messages: &mut Messages) {
+        let id = &self.resource.id;
+        let CloneSettings { max, node_max, .. } = &mut self.settings;
+        if *node_max > 1 && !self.resource.is_unique {
+            messages.error(format!(
+                "Ignoring clone-node-max of {node_max} for {id} because an anonymous clone has at most one instance per node"
+            ));
+            *node_max = 1;
+        }
+
+        let limit = INSTANCES_MAX.max(self.node_count);
+        if *max > limit {
+            messages.warning(format!("Limiting {id} to {limit} instances: clone-max {max} is too large"));
+            *max = limit;
         }
     }
-    if overruled_uniqueness.is_some() {
-        config.messages.warning(format!("Ignoring globally-unique for {id} because only OCF and fence agents can tell their instances apart"));
-        resource.is_unique = false;
-        resource.details = Details::Clone(CloneSettings {
-            max: settings.max.min(node_count),
+
+    /// Makes the clone anonymous for the sake of one of its agents.
+    fn overrule_uniqueness(&mut self, source: UniquenessSource, messages: &mut Messages) {
+        messages.warning(format!(
+            "Ignoring globally-unique for {} because only OCF and fence agents can tell their instances apart",
+            self.resource.id
+        ));
+        self.resource.is_unique = false;
+        self.settings = CloneSettings {
+            max: self.settings.max.min(self.node_count),
             node_max: 1,
-            overruled_uniqueness,
-            ..settings
-        });
+            overruled_uniqueness: Some(source),
+            ..self.settings
+        };
     }
-    Some(Draft { resource, parts: vec![instance] })
+
+    fn filled_with(self, instance: Draft) -> Draft {
+        Draft {
+            resource: Resource { details: Details::Clone(self.settings), ..self.resource },
+            parts: vec![instance],
+        }
+    }
+}
+
+/// The options of a clone. A current name hides the deprecated one, and an invalid number counts as 0.
+fn requested_settings(meta: &Table, node_count: u32) -> CloneSettings {
+    let count = |names: &[&str]| {
+        let text = names.iter().find_map(|name| meta.get(name))?;
+        Some(min_int(Some(text), 0).unsigned_abs())
+    };
+    CloneSettings {
+        max: count(&["clone-max"]).unwrap_or(node_count.max(1)),
+        node_max: count(&["clone-node-max"]).unwrap_or(1),
+        promoted_max: count(&["promoted-max", "master-max"]).unwrap_or(1),
+        promoted_node_max: count(&["promoted-node-max", "master-node-max"]).unwrap_or(1),
+        overruled_uniqueness: None,
+        ordered: meta.get("ordered").is_some_and(is_true),
+    }
+}
+
+/// As the result of [`Draft::force_anonymous`], for the members of a cloned group that are left out because they cannot be
+/// promoted. They still make the clone anonymous, so that the other members keep the IDs that Pacemaker gives them.
+fn uniqueness_of_rejected_members(
+    config: &mut Configuration,
+    element: Element<'_>,
+    templates: &Templates<'_>,
+    group: &Draft,
+    ancestors: &[&Resource],
+) -> Option<UniquenessSource> {
+    if !ancestors.iter().any(|ancestor| ancestor.is_promotable) {
+        return None;
+    }
+
+    let ancestors = [&[&group.resource], ancestors].concat();
+    let mut already_reported = Messages::default();
+    element
+        .children_named("primitive")
+        .filter_map(|member| Definition::read(member, templates, &mut already_reported))
+        .filter(|member| !can_be_unique(member))
+        .map(|member| meta::effective_meta(config, &member, &ancestors))
+        .filter(|(meta, _)| meta.get("globally-unique").is_some_and(is_true))
+        .map(|(_, source)| source)
+        .max()
 }

@@ -132,65 +132,134 @@ impl OperationSettings {
         node: Option<&Attributes>,
         recheck: &mut Recheck,
     ) -> OperationSettings {
-        let definition = &config.resources[resource].definition;
-        let operation = definition.operation(task, interval_ms);
-        let is_probe = *task == Task::Monitor && interval_ms == 0;
-        let input =
-            RuleInput { op_name: Some(task.as_str()), op_interval_ms: interval_ms, ..config.rule_input() };
-        let input = definition.agent.visible_in(input);
-        let mut values_of = |owner: Option<xml::NodeId>| {
+        let definition = &*config.resources[resource].definition;
+        let call = Call {
+            config,
+            definition,
+            task,
+            interval_ms,
+            operation: definition.operation(task, interval_ms),
+        };
+        let written = call.written(recheck);
+        let device = call.checks_fence_device().then(|| config.parameters(resource, node, recheck));
+        let timeout_ms = call.timeout_ms(&written, device.as_deref());
+
+        // These settings are computed or withheld. All others reach the agent as they are written.
+        let computed = [
+            ("id", None),
+            ("interval", (interval_ms > 0).then(|| interval_ms.to_string())),
+            ("on-fail", call.on_fail(&written).map(str::to_string)),
+            ("start-delay", call.start_delay_ms(&written).map(|delay_ms| delay_ms.to_string())),
+            ("timeout", Some(timeout_ms.to_string())),
+        ];
+        let mut meta = written.own;
+        meta.fill_from(&written.defaults);
+        for (name, value) in computed {
+            match value {
+                Some(value) => meta.set(name, value),
+                None => meta.remove(name),
+            }
+        }
+        OperationSettings { meta, timeout_ms }
+    }
+}
+
+/// The configured settings of an operation. Its own take precedence over the defaults.
+struct Written {
+    own: Table,
+    defaults: Table,
+}
+
+impl Written {
+    fn get(&self, name: &str) -> Option<&str> {
+        self.own.get(name).or_else(|| self.defaults.get(name))
+    }
+}
+
+/// A call of a resource's agent, which need not have an `<op>`.
+struct Call<'a> {
+    config: &'a Configuration,
+    definition: &'a Definition,
+    task: &'a Task,
+    interval_ms: u32,
+    operation: Option<&'a Operation>,
+}
+
+impl<'a> Call<'a> {
+    fn is_probe(&self) -> bool {
+        *self.task == Task::Monitor && self.interval_ms == 0
+    }
+
+    /// The fencer runs the `monitor` action of a device both to start it and to probe it.
+    fn checks_fence_device(&self) -> bool {
+        self.definition.agent.has_class("stonith") && (*self.task == Task::Start || self.is_probe())
+    }
+
+    /// The enabled recurring monitors, from which probes and demotions take defaults.
+    fn monitors(&self) -> impl DoubleEndedIterator<Item = &'a Operation> {
+        self.definition.operations.iter().filter(|op| op.enabled && op.is_recurring_monitor())
+    }
+
+    fn written(&self, recheck: &mut Recheck) -> Written {
+        let input = RuleInput {
+            op_name: Some(self.task.as_str()),
+            op_interval_ms: self.interval_ms,
+            ..self.definition.agent.visible_in(self.config.rule_input())
+        };
+        let mut meta_of = |owner: Option<xml::NodeId>| {
             let mut values = Table::default();
-            add_values(&config.cib, &owner, SetKind::Meta, &input, recheck, &mut values);
+            add_values(&self.config.cib, &owner, SetKind::Meta, &input, recheck, &mut values);
             values
         };
 
-        // The most specific source of a setting wins.
-        let mut meta = operation.map(|op| op.attributes.clone()).unwrap_or_default();
-        meta.fill_from(&values_of(operation.and_then(|op| op.element)));
-        if is_probe && let Some(timeout) = timeout_of_most_frequent_monitor(definition) {
-            meta.add("timeout", timeout);
-        }
-        meta.fill_from(&values_of(config.operation_defaults));
-        meta.remove("id");
-        if config.resources[resource].is_fence_device
-            && (is_probe || *task == Task::Start)
-            && let Some(timeout) = config.parameters(resource, node, recheck).get_str("pcmk_monitor_timeout")
-        {
-            meta.set("timeout", timeout);
-        }
+        let mut own = self.operation.map(|op| op.attributes.clone()).unwrap_or_default();
+        own.fill_from(&meta_of(self.operation.and_then(|op| op.element)));
+        Written { own, defaults: meta_of(self.config.operation_defaults) }
+    }
 
-        // The executor and the digests expect times in milliseconds.
-        match interval_ms {
-            0 => meta.remove("interval"),
-            _ => meta.set("interval", interval_ms.to_string()),
+    /// The most specific source decides, even if its value is invalid. `device` has the parameters of a fence device.
+    fn timeout_ms(&self, written: &Written, device: Option<&Table>) -> u32 {
+        let most_frequent = self.monitors().min_by_key(|op| op.interval_ms);
+        let sources = [
+            device.and_then(|parameters| parameters.get("pcmk_monitor_timeout")),
+            written.own.get("timeout"),
+            most_frequent.filter(|_| self.is_probe()).and_then(|op| op.attributes.get("timeout")),
+            written.defaults.get("timeout"),
+        ];
+        sources
+            .into_iter()
+            .flatten()
+            .next()
+            .map(duration_ms)
+            .filter(|ms| *ms > 0)
+            .unwrap_or(DEFAULT_TIMEOUT_MS)
+    }
+
+    /// `None` leaves a failure to the default recovery.
+    fn on_fail(&self, written: &'a Written) -> Option<&'a str> {
+        let is_allowed = |policy: &&str| allows_policy(self.task, self.operation, policy);
+        match written.get("on-fail") {
+            // Deleting a history does not touch the service, so there is nothing to recover.
+            _ if *self.task == Task::LrmDelete => Some("ignore"),
+            None if *self.task == Task::Demote => self
+                .monitors()
+                .filter(|op| op.monitors_promoted_role())
+                .filter_map(|op| op.attributes.get("on-fail"))
+                .rfind(is_allowed),
+            policy => policy.filter(is_allowed),
         }
-        let timeout_ms =
-            meta.get("timeout").map(duration_ms).filter(|ms| *ms > 0).unwrap_or(DEFAULT_TIMEOUT_MS);
-        meta.set("timeout", timeout_ms.to_string());
-        let delay_ms = match meta.get("start-delay") {
+    }
+
+    fn start_delay_ms(&self, written: &Written) -> Option<i64> {
+        match written.get("start-delay") {
             Some(delay) => Some(duration_ms(delay).into()),
-            None => meta
-                .get("interval-origin")
-                .and_then(|origin| delay_from_origin_ms(config, origin, interval_ms)),
-        };
-        if let Some(delay_ms) = delay_ms {
-            meta.set("start-delay", delay_ms.to_string());
+            None => delay_from_origin_ms(self.config, written.get("interval-origin")?, self.interval_ms),
         }
-        correct_on_fail(&mut meta, definition, operation, task);
-        OperationSettings { meta, timeout_ms }
     }
 }
 
 fn duration_ms(text: &str) -> u32 {
     parse_ms(text).unwrap_or(0).clamp(0, i32::MAX.into()) as u32
-}
-
-fn timeout_of_most_frequent_monitor(definition: &Definition) -> Option<Str> {
-    let monitors = definition
-        .operations
-        .iter()
-        .filter(|op| op.enabled && op.is_recurring_monitor() && op.interval_ms < u32::MAX);
-    monitors.min_by_key(|op| op.interval_ms)?.attributes.get_str("timeout")
 }
 
 /// The delay that aligns a recurring operation with its `interval-origin`.
@@ -201,23 +270,6 @@ fn delay_from_origin_ms(config: &Configuration, origin: &str, interval_ms: u32) 
         .saturating_sub(config.settings.now_s)
         .checked_rem_euclid(ms_to_s(interval_ms).into())?;
     Some(delay_s * 1000)
-}
-
-/// Adjusts `on-fail` where the configured value does not suit the operation.
-fn correct_on_fail(meta: &mut Table, definition: &Definition, operation: Option<&Operation>, task: &Task) {
-    match (task, meta.get("on-fail")) {
-        (Task::LrmDelete, _) => meta.set("on-fail", "ignore"),
-        (Task::Demote, None) => {
-            let monitors =
-                definition.operations.iter().filter(|op| op.enabled && op.monitors_promoted_role());
-            let mut policies = monitors.filter_map(|op| op.attributes.get("on-fail"));
-            if let Some(policy) = policies.rfind(|policy| !policy.eq_ignore_ascii_case("demote")) {
-                meta.set("on-fail", policy);
-            }
-        }
-        (_, Some(policy)) if !allows_policy(task, operation, policy) => meta.remove("on-fail"),
-        _ => {}
-    }
 }
 
 fn allows_policy(task: &Task, operation: Option<&Operation>, policy: &str) -> bool {
