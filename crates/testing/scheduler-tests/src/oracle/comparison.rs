@@ -32,6 +32,18 @@ fn is_permitted_addition(theirs: &Graph, action: &Action) -> bool {
     is_justified && !theirs.actions.values().any(|other| other.is(task, resource, node))
 }
 
+/// A change ends the monitors of a resource on its node, and the reference does not always start them again.
+fn is_forgotten_monitor(theirs: &Graph, action: &Action) -> bool {
+    let on_node = || {
+        theirs.actions.values().filter(|other| other.resource == action.resource && other.node == action.node)
+    };
+    let has = |task| on_node().any(|other| other.task == task);
+    let stays_active =
+        has("start") || (!has("stop") && ["promote", "demote", "reload-agent"].into_iter().any(has));
+
+    action.is_recurring_monitor && stays_active && !on_node().any(|other| other.is_recurring_monitor)
+}
+
 pub fn facts(theirs: &Answer, ours: &Answer) -> Vec<String> {
     let mut found = difference(&theirs.before.lines, &ours.before.lines);
     found.extend(difference(&theirs.graph.settings, &ours.graph.settings));
@@ -51,7 +63,9 @@ pub fn facts(theirs: &Answer, ours: &Answer) -> Vec<String> {
     found.extend(difference(
         &names_where(&theirs.graph, is_determined),
         &names_where(&ours.graph, |action| {
-            is_determined(action) && !is_permitted_addition(&theirs.graph, action)
+            is_determined(action)
+                && !is_permitted_addition(&theirs.graph, action)
+                && !is_forgotten_monitor(&theirs.graph, action)
         }),
     ));
 

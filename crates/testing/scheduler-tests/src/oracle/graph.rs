@@ -14,6 +14,7 @@ pub struct Action {
     /// The configured ID, or nothing for an action on a node.
     pub resource: String,
     pub node: String,
+    pub is_recurring_monitor: bool,
     pub attributes: BTreeMap<String, String>,
     /// The positions in the graph. Instances of an anonymous clone on one node share a name, so there can be several.
     positions: Vec<usize>,
@@ -71,6 +72,8 @@ impl Graph {
                 task: task(*element).to_string(),
                 resource: without_number(resource.unwrap_or_default()).to_string(),
                 node: element.attr("on_node").unwrap_or_default().to_string(),
+                is_recurring_monitor: task(*element) == "monitor"
+                    && parameter(*element, "CRM_meta_interval").is_some_and(|interval| interval != "0"),
                 attributes: attributes(*element),
                 positions: Vec::new(),
                 awaited: vec![false; elements.len()],
