@@ -112,6 +112,9 @@ fn plan_in_place(answer: &Answer) -> &'static str {
         _ if answer.performs(&Task::Start) => "and will be started again there",
         // The source of an unfinished migration does not count as active.
         _ if answer.performs(&Task::Stop) => "and keeps running there, with a stop on another node",
+        (false, false) if answer.delayed_activation().is_some_and(|action| action.task == Task::Promote) => {
+            "and cannot be promoted"
+        }
         _ => "and stays there",
     }
 }
@@ -140,7 +143,11 @@ pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&R
     if let Some(Candidacy { node, chosen, score: total, steps, reason }) = &answer.promotion {
         let _ = writeln!(out, "Promotion score:\n  {node}: {}", score(Some(*total)));
         write_steps(&mut out, steps);
-        let _ = writeln!(out, "  {}: {reason}", if *chosen { "Chosen" } else { "Not chosen" });
+        let promotion = answer.actions.iter().find(|action| action.task == Task::Promote);
+        let _ = match promotion.and_then(|action| action.blocked_by.as_ref()) {
+            Some(obstacle) => writeln!(out, "  Cannot be promoted: {obstacle}"),
+            None => writeln!(out, "  {}: {reason}", if *chosen { "Chosen" } else { "Not chosen" }),
+        };
     }
     let mut fixes = fixes(answer);
     if let Some(fix) = root.and_then(|root| root.reason.remedy.clone()) {
@@ -285,5 +292,27 @@ mod tests {
             ..found
         };
         assert_eq!(headline(&starting), "web (ocf:x:y) is starting on n2.");
+    }
+
+    #[test]
+    fn a_blocked_promotion_is_not_shown_as_chosen() {
+        let cib = "<cib validate-with='pacemaker-3.9' have-quorum='1'><configuration><crm_config>\
+            <cluster_property_set id='o'><nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set>\
+            </crm_config><nodes><node id='1' uname='alpha'/></nodes><resources><clone id='c'><meta_attributes id='m'>\
+            <nvpair id='p' name='promotable' value='true'/></meta_attributes>\
+            <primitive id='db' class='ocf' provider='pacemaker' type='Stateful'/></clone>\
+            <primitive id='disk' class='ocf' provider='pacemaker' type='Dummy'/></resources><constraints>\
+            <rsc_location id='x' rsc='c' role='Promoted' node='alpha' score='10'/>\
+            <rsc_location id='y' rsc='disk' node='alpha' score='-INFINITY'/>\
+            <rsc_order id='z' first='disk' then='c' then-action='promote'/></constraints></configuration><status>\
+            <node_state id='1' uname='alpha' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>";
+        let schedule =
+            scheduler::schedule(xml::Document::parse(cib).unwrap(), &scheduler::Settings::default()).unwrap();
+
+        let text = super::answer(&crate::why::explain(&schedule, "db").unwrap()[0], None, None);
+        assert!(
+            text.lines().any(|line| line.starts_with("  Cannot be promoted:") && line.contains("disk")),
+            "{text}"
+        );
     }
 }
