@@ -12,6 +12,7 @@ use super::{Obstacle, Outline, Phase, Solution, Step, goals};
 use crate::config::MultipleActive;
 use crate::constraints::Ordering;
 use crate::digest::Drift;
+use crate::observed::Migration;
 use crate::placement::{Placement, Target};
 use crate::{ClusterState, NodeIdx, Recheck, ResourceIdx, Role};
 
@@ -112,12 +113,7 @@ pub(super) fn solve(
                 && need.prerequisite.phase == Phase::Start
                 && !matches!(need.scope, Scope::AtLeast(..))
             {
-                // A migrating resource never stops, so its prerequisite must not be down in between.
-                rules.all(
-                    &[need.prerequisite.inverse(), need.prerequisite],
-                    Phase::Start.of(need.dependent.resource),
-                    Cause::Move,
-                );
+                add_cold_move(state, placement, rules, need, migrations[&need.dependent.resource]);
             }
         }
     });
@@ -128,6 +124,34 @@ pub(super) fn solve(
         causes.insert(Phase::Start.of(primitive), Cause::Move);
     }
     (causes, migrations)
+}
+
+/// A migrating resource never stops, so its prerequisite must not be down in between. A group is not interrupted for an instance
+/// on a node that takes no part in the migration.
+fn add_cold_move(
+    state: &ClusterState,
+    placement: &Placement,
+    rules: &mut Implications<Step, Cause>,
+    need: &Need<'_>,
+    migration: Migration,
+) {
+    let primitive = need.dependent.resource;
+    let is_member = state.resource(state.config.top(primitive)).as_group().is_some();
+    let mut parts = state.config.instances(need.prerequisite.resource).to_vec();
+    parts.retain(|part| {
+        placement.site(state, *part).is_some_and(|site| [migration.source, migration.target].contains(&site))
+    });
+    if !is_member || parts.is_empty() {
+        parts = vec![need.prerequisite.resource];
+    }
+
+    for part in parts {
+        rules.all(
+            &[need.prerequisite.inverse(), Phase::Start.of(part)],
+            Phase::Start.of(primitive),
+            Cause::Move,
+        );
+    }
 }
 
 /// Each failed resource with the only member that is left of its sequence of alternatives. If that member is also ordered after
@@ -194,11 +218,31 @@ fn add_repetition(
     }
     let repeated = if need.dependent.phase.raises_role() { need.dependent } else { need.dependent.inverse() };
     let goal = outline.goals[repeated.resource].filter(|_| state.is_controlled(repeated.resource));
-    if goal.is_some_and(|goal| {
-        repeated.phase == Phase::Start || (goal.role == Role::Promoted && trigger.phase.raises_role())
-    }) {
+    let Some(goal) = goal else { return };
+
+    if repeated.phase == Phase::Start {
         rules.all(&[trigger], repeated, Cause::Follows(trigger));
+    } else if goal.role == Role::Promoted && trigger.phase.raises_role() {
+        // A demotion interrupts the service, so it is due only if no instance of the prerequisite keeps its role throughout.
+        let mut outage: Vec<_> =
+            holders(state, trigger).map(|holder| trigger.phase.inverse().of(holder)).collect();
+        if !outage.is_empty() {
+            outage.push(trigger);
+            rules.all(&outage, repeated, Cause::Follows(trigger));
+        }
     }
+}
+
+/// The instances of a clone or bundle, or else the resource itself, as far as they have the role to which a step leads.
+fn holders(state: &ClusterState, step: Step) -> impl Iterator<Item = ResourceIdx> {
+    let role = if step.phase == Phase::Promote { Role::Promoted } else { Role::Started };
+    let parts = match state.config.instances(step.resource) {
+        [] => vec![step.resource],
+        instances => instances.to_vec(),
+    };
+    parts
+        .into_iter()
+        .filter(move |part| state.config.primitives(*part).any(|member| state.role(member) >= role))
 }
 
 /// Adds the steps that a primitive needs for its own sake, and how its steps entail each other.

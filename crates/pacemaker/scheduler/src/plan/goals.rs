@@ -1,6 +1,6 @@
 //! Finds the targets that are out of reach. A resource must not keep or take a role without its prerequisites.
 
-use super::needs::{Bond, Need};
+use super::needs::{Bond, Need, has_unmanaged_connection};
 use super::obstacles::{add_collective, add_need};
 use super::{Obstacle, Phase, Solution, Step};
 use crate::config::QuorumPolicy;
@@ -68,7 +68,11 @@ fn unreliability(state: &ClusterState, placement: &Placement, primitive: Resourc
             && state.config.node_launcher(node).is_none_or(|launcher| state.is_running(launcher))
     };
     let is_lost = !own.managed
-        && own.active_on.iter().all(|node| !state.node_state(*node).online && !is_reconnected(*node));
+        && own.active_on.iter().all(|node| {
+            !state.node_state(*node).online
+                && !is_reconnected(*node)
+                && !has_unmanaged_connection(state, *node)
+        });
     let is_neglected = own.failed && own.active_on.iter().any(|node| state.node_state(*node).maintenance);
     (own.blocked.is_some() || is_lost || is_neglected).then_some(Obstacle::Unmanaged)
 }

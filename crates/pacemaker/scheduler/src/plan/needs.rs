@@ -123,6 +123,17 @@ pub(super) fn collect<'a>(
     collector.needs
 }
 
+/// Whether the administrator has taken over the active connection to a remote node. Its failure then says nothing about the
+/// resources there, and must not stop their dependents.
+pub(super) fn has_unmanaged_connection(state: &ClusterState, node: NodeIdx) -> bool {
+    let connection = state.node(node).connection.filter(|_| !state.node(node).is_guest());
+    connection.map(|connection| state.resource_state(connection)).is_some_and(|own| {
+        !own.managed
+            && own.blocked.is_none()
+            && own.active_on.iter().any(|host| state.node_state(*host).is_online_and_clean())
+    })
+}
+
 /// The resource that performs a step. A bundle starts and stops with its containers, and changes its role with its primitive.
 fn performer(state: &ClusterState, step: Step) -> Option<ResourceIdx> {
     match step.phase {
@@ -255,6 +266,10 @@ impl<'a> Collector<'a, '_> {
         let state = self.state;
         let Some(node) = self.placement.node(primitive) else { return };
         let Some(connection) = state.node(node).connection else { return };
+        if !state.is_controlled(primitive) && has_unmanaged_connection(state, node) {
+            return;
+        }
+
         let launcher = state.config.node_launcher(node);
         for first in launcher.into_iter().chain([connection]) {
             let trigger = launcher.filter(|launcher| *launcher == first);

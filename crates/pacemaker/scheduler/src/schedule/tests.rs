@@ -1,5 +1,7 @@
 //! Small clusters. Unless a comment says otherwise, the expected actions are those of Pacemaker 3.0.
 
+mod interruptions;
+
 mod loops;
 
 mod planning;

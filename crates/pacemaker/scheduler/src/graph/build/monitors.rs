@@ -1,5 +1,7 @@
 //! Recurring operations: those that the next role wants are started, and the others are cancelled.
 
+use std::collections::BTreeMap;
+
 use base::{OcfExit, Task};
 use cib_model::status::Record;
 
@@ -83,7 +85,12 @@ fn posts(draft: &Draft<'_>, primitive: ResourceIdx) -> Vec<Post> {
         .iter()
         .take_while(|_| checks_absence)
         .filter_map(|node| vacant_post(draft, primitive, *node));
-    active_post(draft, primitive).into_iter().chain(others).collect()
+
+    let mut posts = changed_posts(draft, primitive);
+    let unchanged =
+        active_post(draft, primitive).filter(|own| posts.iter().all(|post| post.node != own.node));
+    posts.extend(unchanged.into_iter().chain(others));
+    posts
 }
 
 /// The executor tells recurring operations apart only by name and interval, so it could report the result of the wrong one.
@@ -167,7 +174,7 @@ fn is_for_other_role(
         return false;
     }
 
-    match placement.target(primitive) {
+    match plan.goal(primitive).or(placement.target(primitive)) {
         Some(goal) => goal.node == node && !suits(operation, goal.role),
         None => {
             own.role == Role::Promoted
@@ -253,31 +260,55 @@ fn is_in_effect(draft: &mut Draft<'_>, primitive: ResourceIdx, node: NodeIdx, op
     role(operation) == Some(Role::Stopped) || is_up_to_date(draft, primitive, node, running)
 }
 
+/// The nodes on which the transition changes the primitive and leaves it active, even short of its target. The executor cancels
+/// all recurring operations before any change, and no further transition may follow to start them again.
+fn changed_posts(draft: &Draft<'_>, primitive: ResourceIdx) -> Vec<Post> {
+    let Draft { state, plan, .. } = *draft;
+    let started = if state.config.can_be_promoted(primitive) { Role::Unpromoted } else { Role::Started };
+
+    let mut roles = BTreeMap::new();
+    if plan.reloads(primitive) && plan.migration(primitive).is_none() {
+        roles.extend(plan.destination(primitive).map(|node| (node, state.role(primitive).max(started))));
+    }
+    for phase in Phase::ALL {
+        let role = match phase {
+            Phase::Demote | Phase::Start => started,
+            Phase::Stop => Role::Stopped,
+            Phase::Promote => Role::Promoted,
+        };
+        for node in draft.entries(phase.of(primitive)).iter().filter_map(|action| draft.actions[*action].node)
+        {
+            if phase != Phase::Demote || !plan.access(node).is_fenced() {
+                roles.insert(node, role);
+            }
+        }
+    }
+
+    roles.retain(|_, role| *role != Role::Stopped);
+    roles.into_iter().map(|(node, role)| Post { node, role, is_interrupted: true }).collect()
+}
+
 /// The primitive's own node, unless it is held up on the way to its role.
 fn active_post(draft: &Draft<'_>, primitive: ResourceIdx) -> Option<Post> {
     let Draft { state, plan, .. } = *draft;
     let node = plan.destination(primitive)?;
-    let target = draft.placement.target(primitive)?;
-    if plan.goal(primitive) != Some(target)
-        || plan.obstacle(Phase::Start.of(primitive)) == Some(plan::Obstacle::NoQuorum)
-    {
+    let goal = plan.goal(primitive)?;
+    if plan.obstacle(Phase::Start.of(primitive)) == Some(plan::Obstacle::NoQuorum) {
         return None;
     }
 
     let reaches_role = [Phase::Demote, Phase::Promote]
         .iter()
         .all(|phase| plan.cause(phase.of(primitive)).is_none() || plan.performs(phase.of(primitive)));
-    let starts = plan.performs(Phase::Start.of(primitive));
     let connection = state.node(node).connection.map(|connection| Phase::Start.of(connection));
     if !reaches_role
-        || !(starts || plan.access(node).is_usable() || reconnects(draft, node))
+        || !(plan.access(node).is_usable() || reconnects(draft, node))
         || connection.is_some_and(|start| plan.obstacle(start).is_some())
     {
         return None;
     }
 
-    let is_interrupted = starts || plan.reloads(primitive) || reconnects(draft, node);
-    Some(Post { node, role: target.role, is_interrupted })
+    Some(Post { node, role: goal.role, is_interrupted: reconnects(draft, node) })
 }
 
 /// Recurring operations end with the connection through which they were started.
