@@ -58,6 +58,7 @@ fn the_oracle_holds_on_changed_inputs_of_the_suite() {
         &Source::Incidents(Clusters::new(inputs.clone())),
         (1..=30).chain(ONCE_DIFFERENT.iter().copied()),
     );
+    assert_holds(&Source::Partitions(Clusters::divisible(inputs.clone())), (1..=12).chain([30, 341]));
     assert_holds(&Source::Mutated(Pool::new(inputs)), 1..=8);
 }
 
