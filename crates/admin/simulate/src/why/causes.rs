@@ -66,7 +66,9 @@ pub(super) fn of_score(
             let colocation = placement.colocation(index);
             of_colocation(state, colocation, missing_primary(schedule, colocation))
         }
-        ScoreReason::Dependent { colocation: index, .. } => {
+        ScoreReason::Dependent { colocation, last, .. } => {
+            // The next member of a group only passes on the scores of those that follow it.
+            let index = if placement.colocation(colocation).is_explicit() { colocation } else { last };
             of_colocation(state, placement.colocation(index), None)
         }
         ScoreReason::RoleLimit if is_disabled(state, resource) => conditions::disabled(state, resource),

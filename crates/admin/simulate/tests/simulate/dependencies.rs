@@ -69,6 +69,15 @@ fn a_group_member_is_explained_by_its_own_group() {
 }
 
 #[test]
+fn the_score_of_a_later_group_member_names_that_member() {
+    let group = format!("<group id='g'>{}</group>", primitives("a b c"));
+    let schedule = cluster(&group, "<rsc_location id='l' rsc='c' node='n1' score='9'/>", ONLINE, &[]);
+    let answers = explain(&schedule, "a").expect("configured");
+    let step = answers[0].nodes[0].steps.last().expect("a step");
+    assert_eq!((step.to, step.reason.to_string().as_str()), (Some(9), "c follows group member b"));
+}
+
+#[test]
 fn a_start_that_waits_for_fencing_names_the_node() {
     let resources = primitives("db app other").replace("/>", " requires='quorum'/>");
     let schedule =

@@ -32,12 +32,15 @@ pub(super) struct Wish {
     pub is_bound: bool,
     /// The unit's own colocation through which the follower is reached.
     colocation: ColocationIdx,
+    /// The follower's own colocation on that way.
+    last: ColocationIdx,
 }
 
 impl Wish {
     pub fn reason(&self, amount: Option<Score>) -> ScoreReason {
         ScoreReason::Dependent {
             colocation: self.colocation,
+            last: self.last,
             banned: (amount == Some(Score::MINUS_INFINITY)).then_some(self.follower),
         }
     }
@@ -84,7 +87,17 @@ struct Path {
 }
 
 /// The wishes that can be granted to the followers of a unit, whose scores on its possible nodes are `scores`.
-pub(super) fn wishes(board: &Board<'_>, unit: Unit, mut scores: Scores) -> Vec<Wish> {
+pub(super) fn wishes(board: &Board<'_>, unit: Unit, scores: Scores) -> Vec<Wish> {
+    wishes_within_capacity(board, unit, scores, &NodeMask::default())
+}
+
+/// As [`wishes`], if the `full` nodes have no room for the unit.
+pub(super) fn wishes_within_capacity(
+    board: &Board<'_>,
+    unit: Unit,
+    mut scores: Scores,
+    full: &NodeMask,
+) -> Vec<Wish> {
     let mut granted = Vec::new();
     let mut paths = Vec::new();
     extend(board, unit, None, &mut paths);
@@ -119,11 +132,25 @@ pub(super) fn wishes(board: &Board<'_>, unit: Unit, mut scores: Scores) -> Vec<W
         let amounts = scores.combine(&preferred, |own, theirs| own.map(|_| weighted(theirs, path.weight)));
         let sum = scores
             .combine(&amounts, |own, amount| Some(own? + amount?).filter(|sum| *sum > Score::MINUS_INFINITY));
-        let is_granted = highest(&sum) >= highest(&scores).min(Score::ZERO);
+        // A lack of capacity elsewhere does not entitle the unit to the node of a running follower that must avoid it.
+        let is_displaced = path.weight < 0.0 && path.optional_links == 0 && has_role(board, follower);
+        let best = |scores: &Scores| {
+            scores
+                .zip(full)
+                .filter_map(|(_, score, is_full)| score.filter(|_| is_displaced || !is_full))
+                .max()
+        };
+        let is_granted = best(&sum) >= best(&scores).min(Some(Score::ZERO));
         if is_granted {
             scores = sum;
             let is_bound = path.is_binding && !matches!(follower, Unit::Promoted(_));
-            granted.push(Wish { amounts, follower: follower.resource(), is_bound, colocation: path.first });
+            granted.push(Wish {
+                amounts,
+                follower: follower.resource(),
+                is_bound,
+                colocation: path.first,
+                last: path.last.colocation,
+            });
         }
 
         // The followers of a group that cannot run still count for a promotion, so that the loss of the group demotes nothing.
@@ -161,8 +188,13 @@ fn is_cornered(board: &Board<'_>, unit: Unit, path: Path, preferred: &Scores) ->
     let is_narrowed = is_waiting(board, unit, path)
         && (path.optional_links == 0 || board.state.resource(follower).parent.is_none());
     let scores = if is_narrowed { preferred } else { board.placement.tables[follower].scores() };
-    let mut nodes = scores.map(|score| score >= Some(Score::ZERO));
-    if path.optional_links == 0 && path.is_enabled && board.state.is_controlled(follower) {
+    let is_permitted = |score| score >= Some(Score::ZERO);
+    if path.optional_links > 0 {
+        return without_group_bans(board, follower, scores.clone()).map(is_permitted).count() == 1;
+    }
+
+    let mut nodes = scores.map(is_permitted);
+    if path.is_enabled && board.state.is_controlled(follower) {
         nodes = nodes.and(&board.placement.available);
     }
     nodes.count() == 1
@@ -267,6 +299,10 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
     let mut scores =
         remaining_scores(board, unit, path).unwrap_or_else(|| board.own_scores[follower.resource()].clone());
 
+    if path.optional_links > 0 {
+        scores = without_group_bans(board, follower.resource(), scores);
+    }
+
     // Only the first member has the locations of its group, but each one brings the group to its primary.
     if let Unit::Single(member) = follower
         && let Some(group) = board.state.resource(member).parent
@@ -303,6 +339,25 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
         *entry = score.max(*entry);
     }
     board.state.config.nodes.indices().map(|node| best.get(&zone_of(node)).copied()).collect()
+}
+
+/// The scores of a later member of a group, with only its stickiness where the group is banned. If each member passed that ban on,
+/// an optional colocation would weigh several times its score.
+fn without_group_bans(board: &Board<'_>, member: ResourceIdx, scores: Scores) -> Scores {
+    let state = board.state;
+    let Some(parent) = state.resource(member).parent else { return scores };
+    let group = state.resource(parent);
+    if group.children[0] == member || !group.as_group().is_some_and(|group| group.colocated) {
+        return scores;
+    }
+
+    let banned = board.own_scores[parent].map(|score| score == Some(Score::MINUS_INFINITY));
+    let mut scores =
+        scores.combine(&banned, |own, is_banned| if is_banned { Some(Score::ZERO) } else { own });
+    if let Some(current) = board.current_node(member).filter(|node| banned.get(*node)) {
+        scores.set(current, Some(state.resource(member).stickiness.max(Score::ZERO)));
+    }
+    scores
 }
 
 fn has_role(board: &Board<'_>, unit: Unit) -> bool {

@@ -116,6 +116,8 @@ struct Board<'a> {
     placement: Placement,
     /// The scores of each resource before any decision.
     own_scores: IndexVec<ResourceIdx, Scores>,
+    /// For an instance that is placed against the wish of a follower, its score without that wish.
+    uncontested_scores: FastMap<ResourceIdx, Score>,
     is_decided: Vec<bool>,
     /// See [`Agenda::turns`].
     turns: Vec<usize>,
@@ -191,6 +193,7 @@ impl<'a> Board<'a> {
             relations,
             own_scores: placement.tables.iter().map(|table| table.scores().clone()).collect(),
             placement,
+            uncontested_scores: FastMap::default(),
             is_decided: vec![false; Unit::slots(state)],
             turns: Vec::new(),
             truncated_walk: OnceCell::new(),

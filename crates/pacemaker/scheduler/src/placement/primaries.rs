@@ -169,7 +169,8 @@ pub(super) fn prefer_instances(board: &Board<'_>, unit: Unit, table: &mut ScoreT
         // The score of an instance can also outweigh a finite dislike of its node, which would leave the dependent stopped.
         if matches!(link.other, Unit::Promoted(_)) {
             let scores = providers.iter().map(|&(instance, site)| {
-                (site, board.placement.tables[instance].score(site).max(Some(Score::ZERO)))
+                let uncontested = board.uncontested_scores.get(&instance).copied();
+                (site, uncontested.or(board.placement.tables[instance].score(site)).max(Some(Score::ZERO)))
             });
             table.adjust(&Scores::from_pairs(scores), reason);
         }

@@ -91,6 +91,31 @@ pub(super) fn place(board: &mut Board<'_>, collective: ResourceIdx) {
     for replica in state.resource(collective).as_bundle().iter().flat_map(|bundle| &bundle.replicas) {
         seating.complete(board, replica);
     }
+
+    if state.resource(collective).is_promotable {
+        for instance in state.config.instances(collective) {
+            let leader = state.config.members(instance)[0];
+            if let Some(score) = uncontested_score(board, collective, leader) {
+                board.uncontested_scores.insert(leader, score);
+            }
+        }
+    }
+}
+
+/// The score of a placed instance without the followers that reject its node, if there are any. The dependents of a role choose
+/// between the instances by their scores, so the ban of one would otherwise drive the others away.
+fn uncontested_score(board: &Board<'_>, collective: ResourceIdx, leader: ResourceIdx) -> Option<Score> {
+    let node = board.placement.node(leader)?;
+    let table = &board.placement.tables[leader];
+    let mut steps =
+        table.steps(node).filter(|step| matches!(step.reason, ScoreReason::Dependent { .. })).peekable();
+    let own = steps.peek()?.from?;
+    if steps.all(|step| step.to >= Some(Score::ZERO)) {
+        return None;
+    }
+
+    let wishes = followers::wishes(board, Unit::Instances(collective), Scores::single(node, Some(own)));
+    Some(wishes.iter().filter_map(|wish| wish.amounts.get(node)).fold(own, |sum, amount| sum + amount))
 }
 
 /// Brings the tables of all instances up to date with the decisions so far.

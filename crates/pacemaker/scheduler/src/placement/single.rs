@@ -4,6 +4,7 @@ use super::capacity::{self, Amounts};
 use super::units::Unit;
 use super::{Board, ScoreReason, followers, own, primaries};
 use crate::ResourceIdx;
+use crate::node_map::NodeMask;
 
 pub(super) fn place(board: &mut Board<'_>, primitive: ResourceIdx) {
     let state = board.state;
@@ -16,19 +17,19 @@ pub(super) fn place(board: &mut Board<'_>, primitive: ResourceIdx) {
         anchor.apply(&mut table, &board.placement.available);
     }
     primaries::prefer_instances(board, unit, &mut table);
+    let mut full = NodeMask::default();
     if state.is_controlled(primitive) {
-        table.exclude(
-            &capacity::exhausted(board, &Amounts::needed_by(state, primitive)),
-            ScoreReason::Capacity,
-        );
+        full = capacity::exhausted(board, &Amounts::needed_by(state, primitive));
     }
 
     // Without a choice there is nobody to ask, which keeps a long chain linear.
     let prospects = board.prospects(&table);
     let mut wishes = Vec::new();
     if prospects.count() > board.options(&table).count().min(1) {
-        wishes = followers::wishes(board, unit, table.scores_on(&prospects));
+        wishes = followers::wishes_within_capacity(board, unit, table.scores_on(&prospects), &full);
     }
+    table.exclude(&full, ScoreReason::Capacity);
+
     let (firm, loose): (Vec<_>, Vec<_>) = wishes.into_iter().partition(|wish| wish.is_firm(board));
     for wish in &firm {
         wish.apply(&mut table);

@@ -44,6 +44,8 @@ pub enum ScoreReason {
     /// The preferences of the colocation's dependent and of its followers.
     Dependent {
         colocation: ColocationIdx,
+        /// The colocation whose dependent has the preferences. It differs from `colocation` for an indirect follower.
+        last: ColocationIdx,
         /// The resource among those whose ban from the node is inherited.
         banned: Option<ResourceIdx>,
     },

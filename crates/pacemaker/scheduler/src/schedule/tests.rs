@@ -36,6 +36,8 @@ struct Example {
     history: [String; 2],
     /// The transient attributes of `n1`.
     attributes: String,
+    /// The capacity of `n1`.
+    capacity: &'static str,
 }
 
 impl Example {
@@ -110,7 +112,8 @@ impl Example {
         for ((name, is_member), history) in
             [("n1", true), ("n2", !self.has_lost_n2)].into_iter().zip(&self.history)
         {
-            nodes += &format!("<node id='{name}' uname='{name}'/>");
+            let capacity = pairs("utilization", if name == "n1" { self.capacity } else { "" });
+            nodes += &format!("<node id='{name}' uname='{name}'>{capacity}</node>");
             let attributes = pairs("instance_attributes", if name == "n1" { &self.attributes } else { "" });
             states += &format!(
                 "<node_state id='{name}' uname='{name}' in_ccm='{is_member}' crmd='online' join='member' expected='member'>\

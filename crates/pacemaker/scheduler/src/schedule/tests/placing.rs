@@ -1,6 +1,6 @@
 //! The choice of nodes and roles.
 
-use super::{Example, calls};
+use super::{AGENT, Example, calls, pairs};
 
 impl Example {
     fn colocate_with(mut self, dependent: &str, primary: &str, settings: &str) -> Example {
@@ -110,4 +110,49 @@ fn a_resource_makes_way_for_an_unmanaged_one_in_a_loop() {
         .colocate_with("a", "b", "score='-INFINITY'")
         .colocate_with("b", "a", "score='-INFINITY'");
     assert_eq!(calls(&example.schedule()), ["start b n2", "stop b n1"]);
+}
+
+#[test]
+fn the_ban_of_a_group_counts_once_for_its_optional_primary() {
+    for (score, banned) in [("score='-200'", "n2"), ("score='200'", "n1")] {
+        let example = Example::default()
+            .primitive("a", "")
+            .primitive("b", "")
+            .grouped("g")
+            .primitive("db", "resource-stickiness=300")
+            .started("db", 1, 0)
+            .ban("g", banned)
+            .colocate_with("g", "db", score);
+        assert!(!calls(&example.schedule()).contains(&"stop db n1".into()), "{score}");
+    }
+}
+
+#[test]
+fn the_ban_of_one_dependent_of_a_role_does_not_move_another() {
+    let example = Example::default()
+        .cloned("db", "promotable=true promoted-max=2 resource-stickiness=100")
+        .primitive("a", "")
+        .primitive("b", "")
+        .recorded("db", 1, "promote=0@1")
+        .recorded("db", 2, "promote=0@1")
+        .started("a", 2, 0)
+        .started("b", 1, 0)
+        .locate("db-clone", "n1", "role='Promoted' score='10'")
+        .locate("db-clone", "n2", "role='Promoted' score='10'")
+        .ban("a", "n1")
+        .colocate_with("a", "db-clone", "score='INFINITY' with-rsc-role='Promoted'")
+        .colocate_with("b", "db-clone", "score='INFINITY' with-rsc-role='Promoted'");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
+fn a_lack_of_capacity_does_not_displace_a_running_resource_that_must_be_apart() {
+    let example = Example {
+        options: "placement-strategy=utilization",
+        capacity: "memory=1",
+        resources: format!("<primitive id='a' {AGENT}>{}</primitive>", pairs("utilization", "memory=1")),
+        ..Example::default()
+    };
+    let example = example.primitive("b", "").started("b", 1, 0).colocate_with("b", "a", "score='-INFINITY'");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
 }
