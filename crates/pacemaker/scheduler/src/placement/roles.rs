@@ -237,13 +237,21 @@ fn add_preferences(board: &Board<'_>, collective: ResourceIdx, candidates: &mut 
     if board.state.resource(collective).as_bundle().is_some() {
         wishes.retain(|wish| wish.names_role(board));
     }
-    for wish in wishes {
-        for candidate in &mut eligible {
-            // A follower of the role needs the instance and its promotion, and counts for each.
-            let amount = wish
-                .amounts
-                .get(candidate.site)
-                .map(|amount| if wish.seeks_promotion(board) { amount + amount } else { amount });
+    for candidate in eligible {
+        let mut for_instance =
+            board.own_scores[collective].get(candidate.site).unwrap_or_default().max(Score::ZERO);
+        for wish in &wishes {
+            // A follower of the role needs the instance and its promotion, and counts for each. The instance runs on the node in
+            // any case, so there a dislike only offsets other preferences. Doubling it would demote a healthy instance.
+            let mut amount = wish.amounts.get(candidate.site);
+            if let Some(once) = amount
+                && wish.seeks_promotion(board)
+                && for_instance + once >= Score::ZERO
+            {
+                for_instance += once;
+                amount = Some(once + once);
+            }
+
             // A follower that is content with any instance must not demote one on a node where it cannot run.
             if wish.names_role(board) || candidate.score + amount.unwrap_or_default() >= Score::ZERO {
                 candidate.rank(amount.unwrap_or_default(), wish.reason(amount));

@@ -156,3 +156,18 @@ fn a_lack_of_capacity_does_not_displace_a_running_resource_that_must_be_apart() 
     let example = example.primitive("b", "").started("b", 1, 0).colocate_with("b", "a", "score='-INFINITY'");
     assert_eq!(calls(&example.schedule()), [""; 0]);
 }
+
+#[test]
+fn a_dislike_of_the_promoted_node_counts_once() {
+    let example = Example::default()
+        .cloned("db", "promotable=true resource-stickiness=1000")
+        .primitive("ip", "")
+        .recorded("db", 1, "promote=0@1")
+        .started("db", 2, 0)
+        .started("ip", 1, 0)
+        .locate("db-clone", "n1", "role='Promoted' score='150'")
+        .locate("db-clone", "n2", "role='Promoted' score='100'")
+        .locate("ip", "n1", "score='-40'")
+        .colocate_with("ip", "db-clone", "score='INFINITY' with-rsc-role='Promoted'");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
