@@ -438,7 +438,6 @@ pub fn meta_name(name: &str) -> Str {
     format!("CRM_meta_{}", name.replace('-', "_")).into()
 }
 
-
 /// Formats a duration in suitable units.
 pub fn readable_interval(ms: u32) -> String {
     const UNITS: [(u32, &str); 3] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m")];
