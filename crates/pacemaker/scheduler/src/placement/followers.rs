@@ -82,8 +82,6 @@ struct Path {
     reversals: u32,
     /// Each colocation on the way demands the same node.
     is_binding: bool,
-    /// No resource on the way is disabled.
-    is_enabled: bool,
 }
 
 /// The wishes that can be granted to the followers of a unit, whose scores on its possible nodes are `scores`.
@@ -160,6 +158,7 @@ pub(super) fn wishes_within_capacity(
             links += board.relations.dependents(follower).len();
             if path.optional_links < OPTIONAL_LINKS_MAX && path.reversals < REVERSALS_MAX {
                 if links <= INDIRECT_LINKS_MAX {
+                    links += extend_through_group(board, path, &mut paths);
                     extend(board, follower, Some(path), &mut paths);
                 } else {
                     board.truncated_walk.get_or_init(|| unit.resource());
@@ -181,23 +180,17 @@ pub(super) fn report_limit(board: &mut Board<'_>) {
     }
 }
 
-/// Whether a follower has one node left. Unless its service is at stake, a node that is down still counts, so that its loss moves no primary.
+/// Whether a follower has one node left. A node that is down still counts, so that its loss moves no primary. A group is judged by
+/// its own locations, so that a failure of its first member does not evict a healthy primary either.
 fn is_cornered(board: &Board<'_>, unit: Unit, path: Path, preferred: &Scores) -> bool {
     let follower = path.last.other.resource();
-    // A mere preference of a group is judged by the group's own locations.
-    let is_narrowed = is_waiting(board, unit, path)
-        && (path.optional_links == 0 || board.state.resource(follower).parent.is_none());
-    let scores = if is_narrowed { preferred } else { board.placement.tables[follower].scores() };
-    let is_permitted = |score| score >= Some(Score::ZERO);
-    if path.optional_links > 0 {
-        return without_group_bans(board, follower, scores.clone()).map(is_permitted).count() == 1;
-    }
-
-    let mut nodes = scores.map(is_permitted);
-    if path.is_enabled && board.state.is_controlled(follower) {
-        nodes = nodes.and(&board.placement.available);
-    }
-    nodes.count() == 1
+    let dependent = board.placement.colocations[path.last.colocation].dependent;
+    let scores = match board.state.resource(follower).parent {
+        Some(group) if group == dependent => &board.own_scores[group],
+        None if is_waiting(board, unit, path) => preferred,
+        _ => &without_group_bans(board, follower, board.placement.tables[follower].scores().clone()),
+    };
+    scores.map(|score| score >= Some(Score::ZERO)).count() == 1
 }
 
 /// Whether the unit is being placed ahead of its turn so that this follower, which takes precedence, can choose its node.
@@ -243,14 +236,17 @@ fn remaining_scores(board: &Board<'_>, unit: Unit, path: Path) -> Option<Scores>
     // A running primary is not interrupted for a stopped follower of lower precedence.
     let is_waiting = is_waiting(board, unit, path);
     let links = &board.relations.of(follower).primaries;
-    let may_decide = is_waiting || (is_at_stake && (has_role(board, follower) || !has_role(board, unit)));
-    if !may_decide || links.len() < 2 {
+    let must_meet = is_at_stake && (has_role(board, follower) || !has_role(board, unit));
+    if !(is_waiting || must_meet) || links.len() < 2 {
         return None;
     }
 
+    // Even for one that takes precedence, it joins only the more important primaries, so that a primitive demotes no instance.
     let mut table = table.clone();
-    let mandatory =
-        links.iter().take_while(|link| board.placement.colocations[link.colocation].is_mandatory());
+    let mandatory = links.iter().take_while(|link| {
+        board.placement.colocations[link.colocation].is_mandatory()
+            && (must_meet || link.colocation != path.last.colocation)
+    });
     let decided = mandatory.filter(|link| board.is_decided[link.other.slot()]);
     for anchor in decided.filter_map(|link| Anchor::of(board, link.colocation)) {
         anchor.apply(&mut table, &board.placement.available);
@@ -279,10 +275,33 @@ fn extend(board: &Board<'_>, unit: Unit, path: Option<Path>, paths: &mut Vec<Pat
             is_binding: colocation.score == Score::INFINITY
                 && colocation.is_by_node()
                 && path.is_none_or(|path| path.is_binding),
-            is_enabled: board.state.resource(link.other.resource()).role_limit != Some(Role::Stopped)
-                && path.is_none_or(|path| path.is_enabled),
         });
     }
+}
+
+/// Adds the paths to the dependents of a follower's earlier group members, and returns the number of colocations examined. The
+/// follower's primary decides the node of those members too, so their dependents could not fail over otherwise.
+fn extend_through_group(board: &Board<'_>, path: Path, paths: &mut Vec<Path>) -> usize {
+    let Some(group) = entered_group(board, path).map(|group| board.state.resource(group)) else { return 0 };
+    if !group.as_group().is_some_and(|group| group.colocated) {
+        return 0;
+    }
+
+    let mut found = Vec::new();
+    for &member in group.children.iter().take_while(|member| **member != path.last.other.resource()) {
+        extend(board, Unit::Single(member), Some(path), &mut found);
+    }
+    paths.extend(found.iter().filter(|path| board.placement.colocations[path.last.colocation].is_explicit()));
+    found.len()
+}
+
+/// The group that a path enters from outside, if it does so at a later member.
+fn entered_group(board: &Board<'_>, path: Path) -> Option<ResourceIdx> {
+    let state = board.state;
+    let member = path.last.other.resource();
+    let primary = board.placement.colocations[path.last.colocation].primary;
+    let group = state.resource(member).parent?;
+    (state.resource(group).children[0] != member && state.config.top(primary) != group).then_some(group)
 }
 
 /// Without `influence`, a dependent may choose where its primary starts, but never interrupts it.
@@ -296,6 +315,15 @@ fn has_influence(board: &Board<'_>, colocation: &Colocation, primary: Unit) -> b
 /// A follower's own score on each node of the unit.
 fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
     let follower = path.last.other;
+    // A follower that is blocked after a failure cannot leave its node, so its ban there must not cause a switchover.
+    if let (Unit::Promoted(_), Unit::Single(primitive)) = (unit, follower)
+        && board.state.resource_state(primitive).is_abandoned()
+        && let Some(current) = board.current_node(primitive)
+        && board.own_scores[primitive].get(current) < Some(Score::ZERO)
+    {
+        return Scores::uniform(board.state.config.nodes.len(), Some(Score::ZERO));
+    }
+
     let mut scores =
         remaining_scores(board, unit, path).unwrap_or_else(|| board.own_scores[follower.resource()].clone());
 
@@ -304,11 +332,7 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
     }
 
     // Only the first member has the locations of its group, but each one brings the group to its primary.
-    if let Unit::Single(member) = follower
-        && let Some(group) = board.state.resource(member).parent
-        && board.state.resource(group).children[0] != member
-        && board.state.config.top(board.placement.colocations[path.last.colocation].primary) != group
-    {
+    if let Some(group) = entered_group(board, path) {
         scores =
             scores.combine(&board.own_scores[group], |own, shared| Some(own? + shared.unwrap_or_default()));
     }

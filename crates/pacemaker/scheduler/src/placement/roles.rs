@@ -1,14 +1,15 @@
 //! Chooses the instances to promote.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use base::Score;
 
 use super::primaries;
-use super::units::Unit;
+use super::units::{Link, Unit};
 use super::{Board, ScoreReason, ScoreStep, followers};
 use crate::config::QuorumPolicy;
-use crate::node_map::{NodeMap, Scores};
+use crate::node_map::{NodeMap, NodeMask, Scores};
 use crate::{NodeIdx, ResourceIdx, Role};
 
 /// A placed instance of a promotable clone.
@@ -108,6 +109,7 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
     };
     let mut count = clone.children.iter().filter(|instance| is_stuck(**instance)).count();
     let mut per_node = NodeMap::<u32>::default();
+    let partners = partner_nodes(board, collective);
     candidates.sort_by_cached_key(|candidate| {
         let instance = candidate.instance;
         let own = state.resource_state(state.config.members(&instance)[0]);
@@ -115,7 +117,7 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
             own.active_on.contains(&candidate.node).then(|| state.role(instance).max(Role::Unpromoted));
         let number = state.resource(instance).instance.filter(|_| clone.is_unique || clone.parent.is_some());
         (
-            Reverse((is_stuck(instance), candidate.score, role, !own.failed)),
+            Reverse((is_stuck(instance), candidate.score, role, !own.failed, partners.get(candidate.site))),
             number,
             board.rank[candidate.site],
         )
@@ -140,6 +142,41 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
         }
         board.placement.candidates.insert(candidate.instance, candidate);
     }
+}
+
+/// The nodes on which the dependents of a vacant promoted role have their other mandatory primaries now. Those do not move for a
+/// stopped dependent, so a promotion elsewhere would leave it stopped.
+fn partner_nodes(board: &Board<'_>, collective: ResourceIdx) -> NodeMask {
+    let state = board.state;
+    let unit = Unit::Promoted(collective);
+    let mut nodes = NodeMask::default();
+    if state.role(state.config.service(collective)) == Role::Promoted {
+        return nodes;
+    }
+
+    let is_binding = |link: &&Link| board.placement.colocations[link.colocation].score == Score::INFINITY;
+    let mut partners = BTreeSet::new();
+    for dependent in board.relations.dependents(unit).iter().filter(is_binding) {
+        // The first member of a group has the primaries of all members.
+        let chooser = match dependent.other {
+            Unit::Single(member) => Unit::Single(state.config.members(&state.config.top(member))[0]),
+            other => other,
+        };
+        for link in board.relations.of(chooser).primaries.iter().filter(is_binding) {
+            match link.other {
+                Unit::Single(primitive) => partners.insert((primitive, Role::Started)),
+                Unit::Promoted(other) => partners.insert((other, Role::Promoted)),
+                Unit::Instances(_) => continue,
+            };
+        }
+    }
+    for (partner, role) in partners {
+        let providers = state.config.primitives(partner).filter(|part| state.role(*part) == role);
+        for node in providers.filter_map(|part| board.current_node(part)) {
+            nodes.set(node, true);
+        }
+    }
+    nodes
 }
 
 /// A candidate with the scores of its agent and of the constraints on the promoted role.

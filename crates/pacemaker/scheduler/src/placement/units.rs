@@ -150,14 +150,11 @@ impl Relations {
     }
 }
 
-/// Enters a colocation at both its ends. The first member represents a group whose members run together.
+/// Enters a colocation at both its ends. A group whose members run together follows with its first member. Its dependents
+/// attach to the last one, so they cannot move the group past a member that has no influence.
 fn link(state: &ClusterState, all: &mut [Neighbours], index: ColocationIdx, colocation: &Colocation) {
     let primary = Unit::of(state, colocation.primary, colocation.primary_role);
     let influenced = match primary {
-        // Only a mandatory colocation needs the whole of a group.
-        Unit::Single(_) if colocation.score != Score::INFINITY => {
-            Unit::Single(state.config.members(&colocation.primary)[0])
-        }
         Unit::Promoted(collective) => Unit::Instances(collective),
         unit => unit,
     };
