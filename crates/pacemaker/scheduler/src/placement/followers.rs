@@ -13,7 +13,7 @@ use super::units::{Link, Unit};
 use super::{Board, ScoreReason, ScoreTable};
 use crate::constraints::{Colocation, ColocationIdx};
 use crate::node_map::{NodeMask, Scores};
-use crate::{ResourceIdx, Role};
+use crate::{NodeIdx, ResourceIdx, Role};
 
 /// The most optional colocations in a row that pass a preference on. Each one weakens it, and the limit keeps long chains cheap.
 const OPTIONAL_LINKS_MAX: u32 = 4;
@@ -317,8 +317,7 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
     let follower = path.last.other;
     // A follower that is blocked after a failure cannot leave its node, so its ban there must not cause a switchover.
     if let (Unit::Promoted(_), Unit::Single(primitive)) = (unit, follower)
-        && board.state.resource_state(primitive).is_abandoned()
-        && let Some(current) = board.current_node(primitive)
+        && let Some(current) = blocked_node(board, primitive)
         && board.own_scores[primitive].get(current) < Some(Score::ZERO)
     {
         return Scores::uniform(board.state.config.nodes.len(), Some(Score::ZERO));
@@ -327,7 +326,9 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
     let mut scores =
         remaining_scores(board, unit, path).unwrap_or_else(|| board.own_scores[follower.resource()].clone());
 
-    if path.optional_links > 0 {
+    // If the first member of a group cannot run, the ban that the others share with it must not cause a switchover.
+    let colocation = &board.placement.colocations[path.last.colocation];
+    if path.optional_links > 0 || (matches!(unit, Unit::Promoted(_)) && !colocation.is_explicit()) {
         scores = without_group_bans(board, follower.resource(), scores);
     }
 
@@ -352,7 +353,6 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
         }
     }
 
-    let colocation = &board.placement.colocations[path.last.colocation];
     if colocation.is_by_node() {
         return scores;
     }
@@ -363,6 +363,15 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
         *entry = score.max(*entry);
     }
     board.state.config.nodes.indices().map(|node| best.get(&zone_of(node)).copied()).collect()
+}
+
+/// The node on which a primitive, or another member of its group, is blocked after a failure.
+fn blocked_node(board: &Board<'_>, primitive: ResourceIdx) -> Option<NodeIdx> {
+    let state = board.state;
+    let top = state.config.top(primitive);
+    let blocked =
+        state.config.members(&top).iter().find(|member| state.resource_state(**member).is_abandoned())?;
+    board.current_node(*blocked)
 }
 
 /// The scores of a later member of a group, with only its stickiness where the group is banned. If each member passed that ban on,

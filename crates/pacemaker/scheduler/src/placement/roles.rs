@@ -172,11 +172,24 @@ fn partner_nodes(board: &Board<'_>, collective: ResourceIdx) -> NodeMask {
     }
     for (partner, role) in partners {
         let providers = state.config.primitives(partner).filter(|part| state.role(*part) == role);
-        for node in providers.filter_map(|part| board.current_node(part)) {
+        for node in providers.filter_map(|part| lasting_node(board, part)) {
             nodes.set(node, true);
         }
     }
     nodes
+}
+
+/// The current node of a primitive, if it and the other members of its group prefer that node to all others.
+fn lasting_node(board: &Board<'_>, primitive: ResourceIdx) -> Option<NodeIdx> {
+    let state = board.state;
+    let node = board.current_node(primitive)?;
+    let group =
+        state.resource(primitive).parent.filter(|parent| state.resource(*parent).as_group().is_some());
+    let is_content = |member: &ResourceIdx| {
+        let scores = board.placement.tables[*member].scores_on(&board.placement.available);
+        scores.get(node).is_some_and(|score| score > Score::ZERO && score == followers::highest(&scores))
+    };
+    state.config.members(&group.unwrap_or(primitive)).iter().all(is_content).then_some(node)
 }
 
 /// A candidate with the scores of its agent and of the constraints on the promoted role.

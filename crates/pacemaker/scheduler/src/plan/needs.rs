@@ -237,6 +237,8 @@ impl<'a> Collector<'a, '_> {
             self.placement.providers(state, colocation.primary, colocation.primary_role, is_positive);
         let providers: FastMap<_, _> =
             providers.into_iter().map(|(provider, site)| (site, provider)).collect();
+        let members = state.config.members(&colocation.primary);
+        let has_blocked_member = members.iter().any(|member| state.resource_state(*member).is_abandoned());
 
         for primitive in
             primitives(state, Phase::leading_to(colocation.dependent_role).of(colocation.dependent))
@@ -245,6 +247,14 @@ impl<'a> Collector<'a, '_> {
             let scope = match (is_positive, providers.get(&site)) {
                 // A blocked primitive still occupies its node, which is all that a colocation asks for.
                 (true, Some(_)) if state.resource_state(colocation.primary).blocked.is_some() => continue,
+                // A group with a blocked member stays too, so a dependent that runs beside it is not interrupted.
+                (true, Some(_))
+                    if has_blocked_member
+                        && state.role(primitive) == self.placement.role(primitive)
+                        && state.resource_state(primitive).active_on.contains(&site) =>
+                {
+                    continue;
+                }
                 (true, _) if !colocation.is_by_node() => Scope::Any,
                 (true, provider) => Scope::SameNode(provider.copied()),
                 (false, Some(_)) => Scope::SameNode(None),

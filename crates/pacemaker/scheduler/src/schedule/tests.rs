@@ -31,6 +31,7 @@ fn pairs(element: &str, pairs: &str) -> String {
 struct Example {
     options: &'static str,
     has_lost_n2: bool,
+    has_offline_n3: bool,
     resources: String,
     constraints: String,
     history: [String; 2],
@@ -120,6 +121,11 @@ impl Example {
                  <transient_attributes id='{name}'>{attributes}</transient_attributes>\
                  <lrm id='{name}'><lrm_resources>{history}</lrm_resources></lrm></node_state>"
             );
+        }
+        if self.has_offline_n3 {
+            nodes += "<node id='n3' uname='n3'/>";
+            states +=
+                "<node_state id='n3' uname='n3' in_ccm='false' crmd='offline' join='down' expected='down'/>";
         }
         let options = pairs(
             "cluster_property_set",

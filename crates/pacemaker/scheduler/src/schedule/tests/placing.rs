@@ -2,6 +2,8 @@
 
 use super::{AGENT, Example, calls, pairs};
 
+const WITH_PROMOTED: &str = "score='INFINITY' with-rsc-role='Promoted'";
+
 impl Example {
     fn colocate_with(mut self, dependent: &str, primary: &str, settings: &str) -> Example {
         self.constraints +=
@@ -12,6 +14,20 @@ impl Example {
     fn locate(mut self, id: &str, node: &str, settings: &str) -> Example {
         self.constraints += &format!("<rsc_location id='l' rsc='{id}' node='{node}' {settings}/>");
         self
+    }
+
+    /// Adds a clone with the same promotion score on both nodes.
+    fn promotable(self, id: &str) -> Example {
+        let clone = format!("{id}-clone");
+        self.cloned(id, "promotable=true").locate(&clone, "n1", "role='Promoted' score='10'").locate(
+            &clone,
+            "n2",
+            "role='Promoted' score='10'",
+        )
+    }
+
+    fn promoted_on_n1(self, id: &str) -> Example {
+        self.promotable(id).recorded(id, 1, "promote=0@1").started(id, 2, 0)
     }
 
     fn running_everywhere(self, id: &str) -> Example {
@@ -170,4 +186,123 @@ fn a_dislike_of_the_promoted_node_counts_once() {
         .locate("ip", "n1", "score='-40'")
         .colocate_with("ip", "db-clone", "score='INFINITY' with-rsc-role='Promoted'");
     assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
+fn the_failure_of_a_first_group_member_evicts_no_primary() {
+    let example = Example::default()
+        .primitive("a", "")
+        .primitive("b", "")
+        .grouped("g")
+        .primitive("db", "")
+        .started("db", 1, 0)
+        .recorded("a", 2, "start=5@1 stop=0@2")
+        .colocate_with("g", "db", "score='-INFINITY'");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
+fn a_node_that_is_down_evicts_no_primary() {
+    let example = Example { has_offline_n3: true, ..Example::default() }
+        .primitive("db", "")
+        .primitive("report", "")
+        .started("db", 1, 0)
+        .ban("report", "n2")
+        .colocate_with("report", "db", "score='-INFINITY'");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
+fn a_promotion_does_not_follow_a_primitive_for_a_stopped_dependent() {
+    let example = Example::default()
+        .primitive("ip", "")
+        .primitive("web", "")
+        .promoted_on_n1("db")
+        .started("ip", 2, 0)
+        .colocate("web", "ip")
+        .colocate_with("web", "db-clone", WITH_PROMOTED);
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
+fn the_dependent_of_an_earlier_group_member_fails_over() {
+    let example = Example::default()
+        .primitive("a", "")
+        .primitive("b", "")
+        .grouped("g")
+        .primitive("db", "")
+        .primitive("web", "")
+        .ban("web", "n1")
+        .colocate("b", "db")
+        .colocate("web", "a");
+    assert_eq!(calls(&example.schedule()), ["start a n2", "start b n2", "start db n2", "start web n2"]);
+}
+
+#[test]
+fn a_blocked_dependent_causes_no_switchover() {
+    let example = Example::default()
+        .promoted_on_n1("db")
+        .primitive("fs", "")
+        .recorded("fs", 1, "start=0@1 stop=1@2")
+        .colocate_with("fs", "db-clone", WITH_PROMOTED);
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
+fn a_dependent_stays_beside_a_group_with_a_blocked_member() {
+    let example = Example::default()
+        .primitive("a", "")
+        .primitive("b", "")
+        .grouped("g")
+        .primitive("web", "")
+        .started("a", 1, 0)
+        .recorded("b", 1, "start=0@1 stop=1@2")
+        .started("web", 1, 0)
+        .ban("g", "n2")
+        .colocate("web", "g");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
+fn the_ban_of_a_group_that_can_run_nowhere_causes_no_switchover() {
+    let example = Example::default()
+        .primitive("a", "")
+        .primitive("b", "")
+        .grouped("g")
+        .promoted_on_n1("db")
+        .ban("g", "n1")
+        .ban("a", "n2")
+        .colocate_with("g", "db-clone", WITH_PROMOTED);
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+/// Pacemaker promotes the first instance in both cases, and so leaves `web` stopped in the first.
+#[test]
+fn a_tied_promotion_joins_the_other_primary_of_its_dependent() {
+    let example = Example::default()
+        .promotable("db")
+        .primitive("ip", "")
+        .primitive("web", "")
+        .running_everywhere("db")
+        .started("ip", 2, 0)
+        .colocate("web", "ip")
+        .colocate_with("web", "db-clone", WITH_PROMOTED);
+    assert_eq!(calls(&example.schedule()), ["promote db n2", "start web n2"]);
+
+    let leaving = example.prefer("ip", "n1");
+    assert_eq!(calls(&leaving.schedule()), ["promote db n1", "start ip n1", "start web n1", "stop ip n2"]);
+}
+
+#[test]
+fn an_optional_dependent_does_not_move_a_group_with_a_noncritical_member() {
+    let example = Example::default()
+        .primitive("a", "")
+        .primitive("b", "critical=false")
+        .grouped("g")
+        .primitive("web", "")
+        .started("a", 1, 0)
+        .started("b", 1, 0)
+        .ban("web", "n1")
+        .colocate_with("web", "g", "score='500'");
+    assert_eq!(calls(&example.schedule()), ["start web n2"]);
 }
