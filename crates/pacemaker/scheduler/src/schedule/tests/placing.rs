@@ -243,7 +243,10 @@ fn a_blocked_dependent_causes_no_switchover() {
     let example = Example::default()
         .promoted_on_n1("db")
         .primitive("fs", "")
+        .primitive("ip", "resource-stickiness=100")
         .recorded("fs", 1, "start=0@1 stop=1@2")
+        .started("ip", 1, 0)
+        .colocate_with("ip", "db-clone", WITH_PROMOTED)
         .colocate_with("fs", "db-clone", WITH_PROMOTED);
     assert_eq!(calls(&example.schedule()), [""; 0]);
 }
