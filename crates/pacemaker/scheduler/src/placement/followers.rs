@@ -119,7 +119,10 @@ pub(super) fn wishes_within_capacity(
         let follower = path.last.other;
         let is_new = seen.insert(follower.resource());
         let is_direct = path.first == path.last.colocation;
-        if follower.resource() == unit.resource() || !(is_new || is_direct) {
+        if follower.resource() == unit.resource()
+            || !(is_new || is_direct)
+            || demotes_in_vain(board, unit, path)
+        {
             continue;
         }
         let mut preferred = preference(board, unit, path);
@@ -178,6 +181,20 @@ pub(super) fn report_limit(board: &mut Board<'_>) {
              the preferences of indirect dependents; use smaller colocation sets"
 ));
     }
+}
+
+/// Whether a follower is banned from the nodes of all promoted instances, but is disabled and so gains nothing from a switchover.
+fn demotes_in_vain(board: &Board<'_>, unit: Unit, path: Path) -> bool {
+    let state = board.state;
+    let (Unit::Promoted(clone), Unit::Single(follower)) = (unit, path.last.other) else { return false };
+    if !path.is_binding || state.resource(follower).role_limit != Some(Role::Stopped) {
+        return false;
+    }
+
+    let promoted =
+        state.config.instances(clone).iter().filter(|instance| state.role(**instance) == Role::Promoted);
+    let nodes = promoted.filter_map(|instance| board.current_node(*instance));
+    nodes.filter_map(|node| board.own_scores[follower].get(node)).max() == Some(Score::MINUS_INFINITY)
 }
 
 /// Whether a follower has one node left. A node that is down still counts, so that its loss moves no primary. A group is judged by

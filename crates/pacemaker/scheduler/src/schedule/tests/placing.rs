@@ -252,6 +252,19 @@ fn a_blocked_dependent_causes_no_switchover() {
 }
 
 #[test]
+fn the_ban_of_a_disabled_dependent_causes_no_switchover() {
+    let example = Example::default()
+        .promoted_on_n1("db")
+        .primitive("fs", "target-role=Stopped")
+        .primitive("ip", "resource-stickiness=100")
+        .started("ip", 1, 0)
+        .ban("fs", "n1")
+        .colocate_with("fs", "db-clone", WITH_PROMOTED)
+        .colocate_with("ip", "db-clone", WITH_PROMOTED);
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
 fn a_dependent_stays_beside_a_group_with_a_blocked_member() {
     let example = Example::default()
         .primitive("a", "")
