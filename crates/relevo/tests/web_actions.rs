@@ -156,9 +156,11 @@ fn grow_and_destroy(c: Cluster, mut act: impl FnMut(&Cluster, &'static str)) {
         c.run("nodo1", "crm_mon -1").1.contains("nodo2.example.com nodo3.example.com ]")
     });
     // A loss right after the return would belong to the incident about the fencing, which has another title.
-    c.until("the incidents have ended", |c| {
-        let open = c.ok("nodo1", "relevo incidents --open --json");
-        serde_json::from_str::<serde_json::Value>(&open).unwrap()["incidents"] == serde_json::json!([])
+    c.until("the incident about the fencing has ended", |c| {
+        let incidents = c.ok("nodo1", "relevo incidents");
+        incidents
+            .lines()
+            .any(|line| line.contains(" resolved ") && line.contains("nodo3.example.com was fenced"))
     });
     c.lab.strip("strip-a", "jammed").unwrap();
     c.lab.kill("nodo3").unwrap();
