@@ -22,6 +22,7 @@ use base::Task;
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
 pub use facts::{Facts, Votes};
+pub use nodes::is_in_standby;
 pub use relations::Relations;
 use scheduler::config::QuorumPolicy;
 use scheduler::{ClusterState, Schedule};

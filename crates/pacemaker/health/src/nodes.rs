@@ -2,9 +2,16 @@
 
 use base::Score;
 use scheduler::config::QuorumPolicy;
+use scheduler::observed::NodeState;
 use scheduler::{ClusterState, NodeIdx};
 
 use crate::{Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lacks_quorum, trials};
+
+/// The scheduler also gives the flag `standby` to a node that is only joining, which must not pass for planned work.
+#[must_use]
+pub fn is_in_standby(node: &NodeState) -> bool {
+    if node.pending { cib_model::text::is_true(node.attribute("standby")) } else { node.standby }
+}
 
 pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
     let mut found = Vec::from_iter(quorum(state, facts));
@@ -25,7 +32,7 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
     for node in state.config.nodes.indices() {
         let own = state.node_state(node);
         let name = state.node_name(node);
-        if (own.standby && !own.standby_on_fail) || own.maintenance {
+        if (is_in_standby(own) && !own.standby_on_fail) || own.maintenance {
             health.withdrawn_nodes.insert(name.to_string());
         }
         if own.online && own.shutting_down {

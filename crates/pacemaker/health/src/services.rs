@@ -425,7 +425,7 @@ impl<'a, 't> Assessment<'a, 't> {
             is_address.then(|| state.parameters_on(service.first(), None).get("ip").map(|it| it.to_string()));
 
         let is_in_standby =
-            |name| state.config.node_named(name).is_some_and(|it| state.node_state(it).standby);
+            |name| state.config.node_named(name).is_some_and(|it| crate::is_in_standby(state.node_state(it)));
         let mut stops = PlannedStop::all(&state.config.cib, state.config.settings.now_s);
         let top = state.resource(state.config.top(service.first())).configured_id();
         Primitive {

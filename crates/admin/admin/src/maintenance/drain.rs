@@ -68,7 +68,7 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
 
     let mut excused = with_members(&view.cib, &request.may_stop)?;
     // If the node is in standby already, an outage may be the result of an earlier attempt.
-    if !view.node(&node)?.standby {
+    if !view.is_in_standby(&node) {
         let here = view.active_on(&node);
         for problem in view.outages().filter(|problem| problem.origin != Origin::Transition) {
             if let Some(id) = problem.resource.as_ref().filter(|id| !here.contains(id)) {

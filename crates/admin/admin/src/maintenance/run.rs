@@ -84,7 +84,7 @@ pub(super) fn report_leftovers(env: &mut Env<'_>) {
         env.warn(RunReport::StaysInMaintenance);
     }
     for node in view.members() {
-        if view.node(&node).is_ok_and(|own| own.standby) {
+        if view.is_in_standby(&node) {
             env.warn(RunReport::StaysDrained { node });
         }
     }
@@ -293,7 +293,9 @@ impl<'a> Run<'a> {
     fn withdraw(&self, env: &mut Env<'_>, node: &str) -> Result<(), Error> {
         // After an interruption, the check may be long past.
         let changes = self.until(env, |view| {
-            if !view.node(node)?.standby && !view.state.config.options.maintenance_mode {
+            if !snapshot::health::is_in_standby(view.node(node)?)
+                && !view.state.config.options.maintenance_mode
+            {
                 self.require_recovered(view)?;
             }
             if !self.request.drains() {

@@ -7,7 +7,7 @@ use cib_model::vip::Part;
 use scheduler::ClusterState;
 use scheduler::observed::NodeState;
 use simulate::what_if::Change;
-use snapshot::health::{Facts, Health, Level, Origin, Problem, Reason};
+use snapshot::health::{Facts, Health, Level, Origin, Problem, Reason, is_in_standby};
 use xml::Document;
 
 use super::Obstacle;
@@ -126,7 +126,7 @@ impl View {
     }
 
     pub fn is_in_standby(&self, node: &str) -> bool {
-        self.node(node).is_ok_and(|own| own.standby)
+        self.node(node).is_ok_and(is_in_standby)
     }
 
     /// The `drained` nodes may be in standby, with the loss of redundancy that follows from it.
@@ -159,7 +159,7 @@ impl View {
 
     /// The node runs nothing, and all services but the `excused` ones work elsewhere.
     pub fn require_drained(&self, node: &str, excused: &BTreeSet<String>) -> Result<(), Error> {
-        if !self.node(node)?.standby {
+        if !is_in_standby(self.node(node)?) {
             return Err(Obstacle::NotDrained { node: node.into() }.into());
         }
 

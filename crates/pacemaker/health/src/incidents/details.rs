@@ -64,6 +64,19 @@ impl Details {
         });
     }
 
+    /// The fencing of a node that has returned explains no later loss. It is still here if planned work has excused it.
+    pub fn forget_returned(&mut self, events: &[Entry]) {
+        for entry in events {
+            let Event::Joined { node: returned } = &entry.event else { continue };
+            self.unused.retain(|earlier| match &earlier.event {
+                Event::FencingRequested { node, .. }
+                | Event::Fenced { node, .. }
+                | Event::Lost { node, .. } => node != returned || earlier.at_ms > entry.at_ms,
+                _ => true,
+            });
+        }
+    }
+
     pub fn shift(&mut self, by_ms: i64) {
         for entry in &mut self.unused {
             entry.at_ms = entry.at_ms.saturating_add(by_ms);

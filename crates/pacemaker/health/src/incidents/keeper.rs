@@ -128,6 +128,7 @@ impl Keeper {
         }
         self.link_concurrent_outage(rows);
         self.details.forget_completed(health);
+        self.details.forget_returned(&events);
         self.quiet_since_ms.retain(|(id, claim), _| {
             rows.iter().any(|row| row.incident.id == *id && row.claims.contains(claim))
         });

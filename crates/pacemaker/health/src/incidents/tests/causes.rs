@@ -138,3 +138,48 @@ fn shutting_a_node_down_does_not_repair_its_fault() {
     assert_eq!(dc.run(&pair(ALONE), 60), []);
     assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
 }
+
+fn fence_on_request(dc: &mut Dc) {
+    let request = Event::FencingRequested {
+        node: "n2".into(),
+        action: "reboot".into(),
+        client: "stonith_admin".into(),
+        origin: "n1".into(),
+        user: None,
+        is_member: true,
+    };
+    dc.note(Entry::new(0, request));
+    dc.note(loss());
+    dc.note(entry(json!({"event": "fenced", "node": "n2", "action": "reboot", "by": "n1"})));
+    dc.note(Entry::new(0, Event::Joined { node: "n2".into() }));
+}
+
+#[test]
+fn the_fencing_of_a_node_that_is_already_joining_again_is_an_incident() {
+    let mut dc = Dc::new(Options::default());
+    fence_on_request(&mut dc);
+
+    let joining = pair(ALONE)
+        .replace("'stonith-enabled' value='false'", "'stonith-enabled' value='true'")
+        .replace("in_ccm='false' crmd='offline' join='down'", "in_ccm='true' crmd='online' join='pending'");
+    dc.run(&joining, 1);
+    dc.run(&pair(HEALTHY), 10);
+
+    let [incident] = &dc.incidents.table().incidents()[..] else { panic!("expected one incident") };
+    assert!(incident.title().starts_with("fencing of n2 was requested"));
+}
+
+#[test]
+fn a_fencing_during_standby_does_not_explain_a_later_loss() {
+    let mut dc = Dc::new(Options::default());
+    fence_on_request(&mut dc);
+
+    let mut drained = health(&pair(HEALTHY), &dc.log);
+    drained.withdrawn_nodes.insert("n2".into());
+    dc.incidents.handle_health(dc.now, Some(drained));
+    assert_eq!(dc.run(&pair(HEALTHY), 30), []);
+
+    dc.note(loss());
+    assert_eq!(dc.run(&pair(ALONE), 5), [Warning]);
+    assert_eq!(dc.sent[0].row.incident.title(), "node n2 was lost");
+}
