@@ -123,7 +123,7 @@ pub fn gate(words: &[&str]) -> Result<(), String> {
 
     println!();
     for part in &selected {
-        println!("{:<50}{}", part.name, ledger.history(part));
+        println!("{:<50} {}", part.name, ledger.history(part));
     }
     let passed = names.iter().filter(|part| ledger.has_passed(part)).count();
     println!(
