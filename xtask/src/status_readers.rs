@@ -8,9 +8,7 @@ use std::fs;
 const NAMES: [&str; 4] = ["in_ccm", "rc-code", "op-status", "lrm_resources"];
 
 /// Files below `crates`, and the name that each may read.
-const EXCEPTIONS: [(&str, &str); 7] = [
-    // Merges duplicate histories in the document that it edits.
-    ("admin/simulate/src/fake.rs", "lrm_resources"),
+const EXCEPTIONS: [(&str, &str); 6] = [
     // Fields of daemon messages that have the same names.
     ("admin/status/src/fencing.rs", "op-status"),
     ("pacemaker/fencer/src/outcome.rs", "op-status"),
