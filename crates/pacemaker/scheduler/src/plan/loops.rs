@@ -96,8 +96,10 @@ pub(super) fn relax(
     messages: &mut Messages,
 ) {
     let requires_all = |ordering: &Ordering| ordering.at_least.is_none();
+    // A serialization does not say which resource comes first, so it repeats no ordering.
     let weaker: BTreeSet<_> = orderings
         .iter()
+        .filter(|ordering| ordering.kind != OrderingKind::Serialize)
         .filter(|ordering| requires_all(ordering) && !is_lasting(ordering))
         .flat_map(pairs)
         .filter(|(first, _)| is_going_down(state, placement, first.resource))

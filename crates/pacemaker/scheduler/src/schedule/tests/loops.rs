@@ -65,6 +65,19 @@ fn the_weaker_of_two_orderings_prevails_only_in_a_loop() {
     assert_eq!(completed(&example.order("b", "a").schedule()), ["stop a n1"]);
 }
 
+/// The expectation is that of Pacemaker 3.0.
+#[test]
+fn a_serialization_does_not_weaken_an_ordering_in_a_loop() {
+    let mut example = Example::default()
+        .primitive("a", "target-role=Stopped")
+        .primitive("b", "")
+        .order("a", "b")
+        .order("b", "a")
+        .started("b", 1, 0);
+    example.constraints += "<rsc_order id='serial' first='a' then='b' kind='Serialize'/>";
+    assert_eq!(completed(&example.schedule()), ["stop b n1"]);
+}
+
 #[test]
 fn an_ordering_between_a_group_and_its_member_does_not_stall() {
     for [first, then] in [["g", "a"], ["a", "g"]] {
