@@ -239,6 +239,10 @@ impl<'a> Collector<'a, '_> {
             providers.into_iter().map(|(provider, site)| (site, provider)).collect();
         let members = state.config.members(&colocation.primary);
         let has_blocked_member = members.iter().any(|member| state.resource_state(*member).is_abandoned());
+        let before_blocked = match *members {
+            [.., previous, last] if state.resource_state(last).is_abandoned() => Some(previous),
+            _ => None,
+        };
 
         for primitive in
             primitives(state, Phase::leading_to(colocation.dependent_role).of(colocation.dependent))
@@ -255,6 +259,8 @@ impl<'a> Collector<'a, '_> {
                 {
                     continue;
                 }
+                // A blocked last member occupies the node too, so a stopped dependent needs only the members before it.
+                (true, Some(_)) if before_blocked.is_some() => Scope::SameNode(before_blocked),
                 (true, _) if !colocation.is_by_node() => Scope::Any,
                 (true, provider) => Scope::SameNode(provider.copied()),
                 (false, Some(_)) => Scope::SameNode(None),

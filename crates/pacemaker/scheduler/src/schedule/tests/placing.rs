@@ -280,6 +280,26 @@ fn a_dependent_stays_beside_a_group_with_a_blocked_member() {
 }
 
 #[test]
+fn a_dependent_starts_beside_a_group_if_only_its_last_member_is_blocked() {
+    let blocked = "start=0@1 stop=1@2";
+    for (first, last, starts) in
+        [("start=0@1", blocked, true), ("stop=0@1", blocked, false), (blocked, "start=0@1", false)]
+    {
+        let example = Example::default()
+            .primitive("a", "")
+            .primitive("b", "")
+            .grouped("g")
+            .primitive("web", "")
+            .recorded("a", 1, first)
+            .recorded("b", 1, last)
+            .ban("g", "n2")
+            .colocate("web", "g");
+        let is_started = calls(&example.schedule()).contains(&"start web n1".to_string());
+        assert_eq!(is_started, starts, "{first}, {last}");
+    }
+}
+
+#[test]
 fn the_ban_of_a_group_that_can_run_nowhere_causes_no_switchover() {
     let example = Example::default()
         .primitive("a", "")
