@@ -8,7 +8,7 @@ use super::entry::Entry;
 use super::evidence::{Evidence, Finding};
 use super::expiry::{Clearing, Expiry};
 use super::identity::Identities;
-use super::report::{Report, Severity};
+use super::report::{Disregarded, Report, Severity};
 use super::{Ban, BanReason, BlockReason, Failure, Lock, chronology};
 use crate::config::Policy;
 use crate::digest::{Drift, Subject};
@@ -219,12 +219,21 @@ impl Reading {
         let mut entry = Entry::new(state, primitive);
 
         for record in chronology::oldest_first(history) {
-            let Some(report) = Report::of(primitive, node, record, &mut state.observed.messages) else {
-                // An agent can define recurring operations of its own.
-                if let Some(task @ (Task::Status | Task::Other(_))) = record.task() {
-                    reading.track(record, &task, Finding::Succeeded);
+            let report = match Report::of(primitive, node, record) {
+                Ok(report) => report,
+                Err(Disregarded::Irrelevant) => {
+                    // An agent can define recurring operations of its own.
+                    if let Some(task @ (Task::Status | Task::Other(_))) = record.task() {
+                        reading.track(record, &task, Finding::Succeeded);
+                    }
+                    continue;
                 }
-                continue;
+                Err(Disregarded::Damaged(attribute)) => {
+                    let id = record.id().unwrap_or_default();
+                    let text = format!("Ignoring resource history entry {id} with invalid {attribute}");
+                    state.observed.messages.error(text);
+                    continue;
+                }
             };
             let expiry = Expiry::of(state, &report, !reading.never_expires);
             if let Some(time_s) = expiry.recheck_s {

@@ -4,7 +4,7 @@ use base::{OcfExit, OpStatus, Task};
 use cib_model::status::Record;
 
 use super::Failure;
-use crate::{ClusterState, Messages, NodeIdx, ResourceIdx};
+use crate::{ClusterState, NodeIdx, ResourceIdx};
 
 /// A record that counts.
 pub(super) struct Report<'a> {
@@ -33,34 +33,40 @@ pub(super) enum Severity {
     Fatal,
 }
 
+/// Why a record does not count.
+pub(super) enum Disregarded {
+    /// Its operation neither changes nor checks the role, or was cancelled.
+    Irrelevant,
+    /// The attribute of this name has no value that an executor can report.
+    Damaged(&'static str),
+}
+
+/// Other operations, such as a notification, must not cause a recovery when they fail.
+const TASKS_WITH_ROLE: [Task; 7] =
+    [Task::Monitor, Task::Start, Task::Stop, Task::Promote, Task::Demote, Task::MigrateTo, Task::MigrateFrom];
+
 impl<'a> Report<'a> {
-    pub fn of(
-        resource: ResourceIdx,
-        node: NodeIdx,
-        record: Record<'a>,
-        messages: &mut Messages,
-    ) -> Option<Report<'a>> {
-        const TASKS: [&str; 8] =
-            ["monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"];
-        let id = record.id()?;
-        let task = record.task().filter(|task| TASKS.contains(&task.as_str()))?;
-        let exit = record.exit().filter(|exit| (0..=255).contains(&exit.0));
-        let (Some(exit), Some(status)) = (exit, record.status_code().and_then(OpStatus::from_code)) else {
-            let attribute = if exit.is_none() { "rc-code" } else { "op-status" };
-            messages.error(format!("Ignoring resource history entry {id} with invalid {attribute}"));
-            return None;
-        };
-        (status != OpStatus::Cancelled).then(|| Report {
-            resource,
-            node,
-            record,
-            task,
-            interval_ms: record.interval_ms(),
-            status,
-            exit: exit.effective(),
-            is_degraded: exit != exit.effective(),
-            expected: record.expected_exit(),
-        })
+    pub fn of(resource: ResourceIdx, node: NodeIdx, record: Record<'a>) -> Result<Report<'a>, Disregarded> {
+        let task = record.task().filter(|task| TASKS_WITH_ROLE.contains(task));
+        let status = record.status_code().and_then(OpStatus::from_code);
+        let exit = record.exit().filter(|exit| u8::try_from(exit.0).is_ok());
+
+        match (task, status, exit) {
+            (None, ..) | (_, Some(OpStatus::Cancelled), _) => Err(Disregarded::Irrelevant),
+            (Some(task), Some(status), Some(exit)) => Ok(Report {
+                resource,
+                node,
+                record,
+                task,
+                interval_ms: record.interval_ms(),
+                status,
+                exit: exit.effective(),
+                is_degraded: exit.effective() != exit,
+                expected: record.expected_exit(),
+            }),
+            (_, None, _) => Err(Disregarded::Damaged("op-status")),
+            (_, _, None) => Err(Disregarded::Damaged("rc-code")),
+        }
     }
 
     pub fn is_probe(&self) -> bool {

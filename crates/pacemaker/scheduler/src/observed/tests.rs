@@ -120,3 +120,23 @@ fn a_changed_monitor_clears_a_fail_count_that_still_applies_meanwhile() {
     assert!(has(&schedule, "a_clear_failcount_0 n1"));
     assert!(has(&schedule, "a_stop_0 n1"));
 }
+
+#[test]
+fn irrelevant_and_damaged_records_cause_no_recovery() {
+    let has_failure = |schedule: &Schedule| {
+        let state = &schedule.state;
+        state.config.resources.indices().any(|resource| state.resource_state(resource).failed)
+    };
+    assert!(has_failure(&schedule(&[node("n1", &[], &[history("a", &[STARTED, CRASHED])])])));
+
+    let cancelled = ("monitor", 10, 1, 1);
+    let unknown_status = ("monitor", 10, 12, 1);
+    for (outcome, errors) in [(("notify", 0, 0, 1), 0), (cancelled, 0), (unknown_status, 1)] {
+        let schedule = schedule(&[node("n1", &[], &[history("a", &[STARTED, outcome])])]);
+        assert!(!has_failure(&schedule), "{outcome:?}");
+
+        let messages = schedule.state.observed.messages.iter().map(|message| message.text.as_str());
+        let ignored = ["Ignoring resource history entry a_1 with invalid op-status"];
+        assert_eq!(messages.collect::<Vec<_>>(), ignored[..errors], "{outcome:?}");
+    }
+}
