@@ -123,15 +123,33 @@ pub(super) fn collect<'a>(
     collector.needs
 }
 
-/// Whether the administrator has taken over the active connection to a remote node. Its failure then says nothing about the
-/// resources there, and must not stop their dependents.
+/// Whether the administrator has taken over the connection to a remote node or a running guest. Its failure then says nothing
+/// about the resources there, and must not stop their dependents.
 pub(super) fn has_unmanaged_connection(state: &ClusterState, node: NodeIdx) -> bool {
-    let connection = state.node(node).connection.filter(|_| !state.node(node).is_guest());
-    connection.map(|connection| state.resource_state(connection)).is_some_and(|own| {
-        !own.managed
-            && own.blocked.is_none()
-            && own.active_on.iter().any(|host| state.node_state(*host).is_online_and_clean())
-    })
+    let Some(connection) = state.node(node).connection else { return false };
+    let is_held = |resource| {
+        let hosts = &state.resource_state(resource).active_on;
+        hosts.iter().any(|host| state.node_state(*host).is_online_and_clean())
+    };
+
+    // A container keeps its service running even if a probe has found the connection closed.
+    let is_open = is_held(connection) || state.node(node).replica.is_some();
+    let own = state.resource_state(connection);
+    !own.managed && own.blocked.is_none() && is_open && state.config.node_launcher(node).is_none_or(is_held)
+}
+
+/// Whether a primitive and an instance of a clone are now promoted on the same host.
+fn is_promoted_beside(state: &ClusterState, primitive: ResourceIdx, clone: ResourceIdx) -> bool {
+    let promoted_on = |resource| {
+        let node = state.current_node(resource).filter(|_| state.role(resource) == Role::Promoted)?;
+        match state.node(node).replica {
+            Some(_) => state.current_node(state.config.node_launcher(node)?),
+            None => Some(node),
+        }
+    };
+
+    let Some(host) = promoted_on(primitive) else { return false };
+    state.config.primitives(clone).any(|partner| promoted_on(partner) == Some(host))
 }
 
 /// The resource that performs a step. A bundle starts and stops with its containers, and changes its role with its primitive.
@@ -197,8 +215,10 @@ impl<'a> Collector<'a, '_> {
                 let trigger = if uses_local { local } else { Some(performer) }
                     .filter(|_| ordering.is_symmetrical && !is_address);
                 let need = Need { dependent, prerequisite, scope, bond, trigger };
-                if is_interleaved && [ordering.first_phase, ordering.then_phase] == [Phase::Promote; 2] {
-                    // An instance that is promoted already is not demoted while its partner is promoted elsewhere.
+                let is_stacked =
+                    is_interleaved && [ordering.first_phase, ordering.then_phase] == [Phase::Promote; 2];
+                if is_stacked && !is_promoted_beside(state, primitive, performer) {
+                    // Pacemaker can leave an instance promoted without its partner. No demotion has to wait for it any more.
                     self.needs.push(Need { bond: Bond::Initial, ..need });
                     self.needs.push(Need { scope: Scope::Any, ..need });
                 } else {

@@ -4,6 +4,8 @@ mod interruptions;
 
 mod loops;
 
+mod prerequisites;
+
 mod planning;
 
 mod placing;

@@ -114,7 +114,7 @@ fn a_failed_connection_is_tried_for_the_stops_without_quorum_and_fencing() {
 }
 
 /// Adds XML to the first element with this name.
-fn append(cib: &mut Document, parent: &str, text: &str) {
+pub(super) fn append(cib: &mut Document, parent: &str, text: &str) {
     let parent = cib.root_element().descendants().find(|element| element.name() == parent).unwrap().id();
     let addition = Document::parse(text).unwrap();
     cib.import(parent, &addition, addition.root());

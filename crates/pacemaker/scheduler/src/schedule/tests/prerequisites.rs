@@ -1,0 +1,112 @@
+//! Prerequisites in doubtful states. Unless a comment says otherwise, the expectations are those of Pacemaker 3.0.
+
+use super::planning::{CONNECTION, FENCING, edited};
+use super::safeguards::append;
+use super::*;
+
+/// Records the results of a connection on `n1`.
+fn connected(mut example: Example, id: &str, results: &str) -> Example {
+    example.history[0] += &Example::default().recorded(id, 1, results).history[0].replace(AGENT, CONNECTION);
+    example
+}
+
+/// Schedules an example in which `web` has these results in a guest.
+fn with_web_in(guest: &str, results: &str, example: &Example) -> Schedule {
+    let [history, _] = Example::default().recorded("web", 1, results).history;
+    let report = format!(
+        "<node_state id='{guest}' uname='{guest}' remote_node='true'><lrm id='{guest}'><lrm_resources>{history}\
+         </lrm_resources></lrm></node_state>"
+    );
+    edited(example, |cib| append(cib, "status", &report))
+}
+
+fn bundle(id: &str, replicas: u8, meta: &str, primitive: &str) -> String {
+    format!(
+        "<bundle id='{id}'>{}<podman image='i' replicas='{replicas}'/><network control-port='3121'/>\
+         <primitive id='{primitive}' {AGENT}/></bundle>",
+        pairs("meta_attributes", meta)
+    )
+}
+
+#[test]
+fn the_failed_connection_of_an_unmanaged_guest_stops_no_dependent() {
+    for (meta, attributes) in [("is-managed=false", ""), ("", "maintenance=true")] {
+        let example = Example { attributes: attributes.into(), ..Example::default() }
+            .primitive("vm", &format!("remote-node=guest {meta}"))
+            .primitive("web", "")
+            .primitive("ip", "")
+            .order("web", "ip")
+            .started("vm", 1, 0)
+            .started("ip", 2, 0);
+        let example = connected(example, "guest", "start=0@1 monitor=1@2");
+        assert!(!has(&with_web_in("guest", "start=0@1", &example), "ip_stop_0 n2"), "{meta}{attributes}");
+    }
+}
+
+#[test]
+fn the_lost_connection_of_an_unmanaged_replica_stops_no_dependent() {
+    for results in ["start=0@1 monitor=1@2", "monitor=7@1"] {
+        let mut example = Example { options: FENCING, ..Example::default() }
+            .primitive("ip", "")
+            .started("ip", 1, 0)
+            .started("b-podman-0", 1, 0);
+        example.resources +=
+            &bundle("b", 1, "is-managed=false", "web").replace("replicas=", "promoted-max='1' replicas=");
+        example.constraints +=
+            "<rsc_colocation id='c' rsc='ip' with-rsc='b' with-rsc-role='Promoted' score='INFINITY'/>";
+        let schedule = with_web_in("b-0", "start=0@1 promote=0@2", &connected(example, "b-0", results));
+        assert!(!has(&schedule, "ip_stop_0 n1"), "{results}");
+    }
+}
+
+/// `upper` is promoted on `n1`, and `lower` must be promoted on `n2`.
+fn stacked(lower: [&str; 2]) -> Schedule {
+    let mut example = Example { attributes: "master-upper=10".into(), ..Example::default() }
+        .cloned("lower", "promotable=true interleave=true")
+        .cloned("upper", "promotable=true interleave=true")
+        .recorded("lower", 1, lower[0])
+        .recorded("lower", 2, lower[1])
+        .recorded("upper", 1, "start=0@1 promote=0@2")
+        .recorded("upper", 2, "start=0@1");
+    example.constraints += "<rsc_location id='l' rsc='lower-clone' role='Promoted' node='n2' score='100'/>\
+        <rsc_order id='o' first='lower-clone' first-action='promote' then='upper-clone' then-action='promote'/>";
+    example.schedule()
+}
+
+/// The manual demands the inverse of a symmetrical ordering. Pacemaker leaves `upper` promoted.
+#[test]
+fn a_stacked_instance_is_demoted_before_its_partner() {
+    let schedule = stacked(["start=0@1 promote=0@2", "start=0@1"]);
+    assert_sequence(&schedule, &["upper_demote_0 n1", "lower_demote_0 n1", "lower_promote_0 n2"]);
+}
+
+#[test]
+fn a_stacked_instance_that_is_promoted_without_its_partner_is_left_alone() {
+    assert_eq!(calls(&stacked(["start=0@1", "start=0@1 promote=0@2"])), [""; 0]);
+}
+
+/// Pacemaker lets the pending record expire, and starts the resource on `n2` without a stop.
+#[test]
+fn a_pending_start_does_not_expire() {
+    let mut example = Example::default().primitive("db", "failure-timeout=60").ban("db", "n1").recorded(
+        "db",
+        1,
+        "start=193@1",
+    );
+    example.history[0] =
+        example.history[0].replace("call-id='0' op-status='0'", "call-id='-1' op-status='-1'");
+    assert_sequence(&example.schedule(), &["db_stop_0 n1", "db_start_0 n2"]);
+}
+
+#[test]
+fn a_replica_without_a_host_is_not_unfenced_if_its_bundle_must_be_with_another() {
+    let mut example = Example { options: "fencing-enabled=true", ..Example::default() }.colocate("a", "b");
+    let meta = pairs("meta_attributes", "provides=unfencing");
+    example.resources += &format!("<primitive id='f' class='stonith' type='fence_scsi'>{meta}</primitive>");
+    example.resources += &bundle("a", 3, "", "web");
+    example.resources += &bundle("b", 2, "", "db");
+    let schedule = example.schedule();
+
+    assert!(has(&schedule, "stonith 'on' a-0"));
+    assert!(!has(&schedule, "stonith 'on' a-2"));
+}
