@@ -53,6 +53,7 @@ pub(super) fn of_score(
         ScoreReason::ShutdownLock => plain("shutdown-lock", ReasonKind::ShutdownLock),
         ScoreReason::Location(index) => of_location(state, &constraints.locations[index], node),
         ScoreReason::Health => of_health(state, node),
+        ScoreReason::Avoided => of_avoidance(schedule, state.config.top(resource), node),
         ScoreReason::Stickiness => plain("stickiness", ReasonKind::Stickiness),
 
         ScoreReason::ExclusiveDiscovery => {
@@ -84,6 +85,16 @@ pub(super) fn of_score(
         ScoreReason::AgentScore => plain("promotion score", ReasonKind::PromotionScore),
         ScoreReason::NoAgentScore => plain("promotion score", ReasonKind::NoPromotionScore),
     }
+}
+
+/// The penalty that has made the score of a whole clone or bundle negative.
+fn of_avoidance(schedule: &Schedule, collective: ResourceIdx, node: NodeIdx) -> Reason {
+    let penalty = schedule.placement.scores(collective).steps(node).find(|step| step.to < Some(Score::ZERO));
+    penalty
+        .map_or(Reason::plain(ReasonKind::OtherScores), |step| {
+            of_score(schedule, collective, node, step.reason)
+        })
+        .wrapped(|penalty| ReasonKind::NegativeCloneScore { penalty })
 }
 
 fn of_history(state: &ClusterState, node: NodeIdx, reason: BanReason) -> Reason {

@@ -60,6 +60,7 @@ impl ReasonKind {
             Self::HeldByStickiness => "held-by-stickiness",
             Self::OtherScores => "other-scores",
             Self::InheritedBan { .. } => "inherited-ban",
+            Self::NegativeCloneScore { .. } => "negative-clone-score",
             Self::InDefaults { .. } => "in-defaults",
             Self::RequiredBy { .. } => "required-by",
             Self::BlockedBy { .. } => "blocked-by",

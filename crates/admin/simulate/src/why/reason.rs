@@ -200,6 +200,10 @@ pub enum ReasonKind {
         resource: String,
         ban: Box<ReasonKind>,
     },
+    /// A finite penalty that leaves a whole clone or bundle a negative score.
+    NegativeCloneScore {
+        penalty: Box<ReasonKind>,
+    },
     InDefaults {
         setting: Box<ReasonKind>,
     },
@@ -258,6 +262,7 @@ impl ReasonKind {
     pub fn root(&self) -> &ReasonKind {
         match self {
             Self::InheritedBan { ban: cause, .. }
+            | Self::NegativeCloneScore { penalty: cause }
             | Self::InDefaults { setting: cause }
             | Self::RequiredBy { cause, .. }
             | Self::BlockedBy { cause, .. }
@@ -410,6 +415,9 @@ impl fmt::Display for ReasonKind {
             Self::HeldByStickiness => write!(f, "resource-stickiness keeps it on its current node"),
             Self::OtherScores => write!(f, "other scores outweigh the preference"),
             Self::InheritedBan { resource, ban } => write!(f, "inherited from {resource}: {ban}"),
+            Self::NegativeCloneScore { penalty } => {
+                write!(f, "a negative score of the whole clone or bundle rules out the node: {penalty}")
+            }
             Self::InDefaults { setting } => write!(f, "{setting} by the resource defaults"),
             Self::RequiredBy { resource, task, cause } => {
                 write!(f, "required by the {task} of {resource}: {cause}")

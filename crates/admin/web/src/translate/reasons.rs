@@ -125,6 +125,7 @@ impl Translate for ReasonKind {
             Self::HeldByStickiness => "resource-stickiness lo mantiene en su nodo actual".into(),
             Self::OtherScores => "otras puntuaciones pesan más".into(),
             Self::InheritedBan { resource, ban } => format!("heredado de {resource}: {}", ban.spanish()),
+            Self::NegativeCloneScore { penalty } => format!("una puntuación negativa de todo el clon o bundle descarta el nodo: {}", penalty.spanish()),
             Self::InDefaults { setting } => format!("{}, según los valores predeterminados de los recursos", setting.spanish()),
             Self::RequiredBy { resource, task, cause } => format!("lo exige la operación {task} de {resource}: {}", cause.spanish()),
             Self::BlockedBy { resource, task, cause } => format!("espera a la operación {task} de {resource}, que no se puede ejecutar: {}", cause.spanish()),

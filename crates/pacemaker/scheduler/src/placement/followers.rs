@@ -10,7 +10,7 @@ use base::{INFINITY, Score};
 use super::capacity::{self, Amounts};
 use super::primaries::{Anchor, prefer_instances, zone};
 use super::units::{Link, Unit};
-use super::{Board, ScoreReason, ScoreTable};
+use super::{Board, ScoreReason, ScoreTable, table};
 use crate::constraints::{Colocation, ColocationIdx};
 use crate::node_map::{NodeMask, Scores};
 use crate::{NodeIdx, ResourceIdx, Role};
@@ -84,6 +84,15 @@ struct Path {
     is_binding: bool,
 }
 
+/// Which scores of the followers count.
+#[derive(Clone, Copy)]
+enum Outlook {
+    /// Those before any decision.
+    Own,
+    /// Those that the earlier decisions have left.
+    Remaining,
+}
+
 /// The wishes that can be granted to the followers of a unit, whose scores on its possible nodes are `scores`.
 pub(super) fn wishes(board: &Board<'_>, unit: Unit, scores: Scores) -> Vec<Wish> {
     wishes_within_capacity(board, unit, scores, &NodeMask::default())
@@ -93,9 +102,27 @@ pub(super) fn wishes(board: &Board<'_>, unit: Unit, scores: Scores) -> Vec<Wish>
 pub(super) fn wishes_within_capacity(
     board: &Board<'_>,
     unit: Unit,
-    mut scores: Scores,
+    scores: Scores,
     full: &NodeMask,
 ) -> Vec<Wish> {
+    walk(board, unit, scores, full, Outlook::Remaining)
+}
+
+/// How much the followers of a clone or bundle can set against a negative score on each node. Other instances serve those that run
+/// elsewhere, so neither their other primaries nor the dislike of a less important one takes an instance from those that want it.
+pub(super) fn support(board: &Board<'_>, collective: ResourceIdx, scores: Scores) -> Scores {
+    let wishes = walk(board, Unit::Instances(collective), scores, &NodeMask::default(), Outlook::Own);
+
+    let mut total = Scores::default();
+    let mut peak = Scores::default();
+    for branch in wishes.chunk_by(|one, other| one.colocation == other.colocation) {
+        total = branch.iter().fold(total, |total, wish| total.combine(&wish.amounts, table::sum));
+        peak = peak.combine(&total, |peak, total| peak.max(total).filter(|peak| *peak > Score::ZERO));
+    }
+    peak
+}
+
+fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outlook: Outlook) -> Vec<Wish> {
     let mut granted = Vec::new();
     let mut paths = Vec::new();
     extend(board, unit, None, &mut paths);
@@ -125,7 +152,7 @@ pub(super) fn wishes_within_capacity(
         {
             continue;
         }
-        let mut preferred = preference(board, unit, path);
+        let mut preferred = preference(board, unit, path, outlook);
         // The unit makes way for a follower that avoids it only if that follower has nowhere else to go.
         if path.weight < 0.0 && !is_cornered(board, unit, path, &preferred) {
             preferred = scores.combine(&preferred, |own, theirs| own.and(theirs.max(Some(Score::ZERO))));
@@ -330,7 +357,7 @@ fn has_influence(board: &Board<'_>, colocation: &Colocation, primary: Unit) -> b
 }
 
 /// A follower's own score on each node of the unit.
-fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
+fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Scores {
     let follower = path.last.other;
     // A follower that is blocked after a failure cannot leave its node, so its ban there must not cause a switchover.
     if let (Unit::Promoted(_), Unit::Single(primitive)) = (unit, follower)
@@ -340,8 +367,11 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path) -> Scores {
         return Scores::uniform(board.state.config.nodes.len(), Some(Score::ZERO));
     }
 
-    let mut scores =
-        remaining_scores(board, unit, path).unwrap_or_else(|| board.own_scores[follower.resource()].clone());
+    let remaining = match outlook {
+        Outlook::Own => None,
+        Outlook::Remaining => remaining_scores(board, unit, path),
+    };
+    let mut scores = remaining.unwrap_or_else(|| board.own_scores[follower.resource()].clone());
 
     // If the first member of a group cannot run, the ban that the others share with it must not cause a switchover.
     let colocation = &board.placement.colocations[path.last.colocation];

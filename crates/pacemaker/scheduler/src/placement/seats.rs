@@ -11,7 +11,7 @@ use cib_model::fast_hash::FastMap;
 use super::capacity::{self, Amounts};
 use super::primaries::{self, Anchor};
 use super::units::Unit;
-use super::{Board, ScoreReason, followers, own, roles};
+use super::{Board, ScoreReason, ScoreTable, followers, own, roles};
 use crate::config::{Details, Replica};
 use crate::constraints::ColocationIdx;
 use crate::node_map::{NodeMap, NodeMask, Scores};
@@ -139,7 +139,15 @@ fn applicants(board: &mut Board<'_>, collective: ResourceIdx, seating: &Seating)
     };
 
     let too_small = capacity::too_small(board, collective, &wishes, &options, vacancies);
-    let avoided = avoided_nodes(board, collective, &wishes);
+    let support = if options.count() < prospects.count() {
+        followers::support(board, collective, table.scores_on(&prospects))
+    } else {
+        Scores::default()
+    };
+    let disliked = board.own_scores[collective].map(|score| score < Some(Score::ZERO)).and(&prospects);
+    // What holds one instance on a node does not count against a negative score of the whole collective.
+    let avoided = disliked
+        .combine(&tolerated(table, &support), |is_disliked, is_tolerated| is_disliked && !is_tolerated);
     let mut applicants = Vec::new();
     let mut agent_scores = FastMap::default();
     for &instance in state.config.instances(collective) {
@@ -172,11 +180,9 @@ fn applicants(board: &mut Board<'_>, collective: ResourceIdx, seating: &Seating)
             table.adjust(scores, ScoreReason::AgentScore);
         }
 
-        for &(node, reason) in &avoided {
-            table.exclude(&NodeMask::single(node, true), reason);
-        }
+        table.exclude(&avoided, ScoreReason::Avoided);
         table.exclude(&too_small, ScoreReason::Capacity);
-        let domain = board.options(&table);
+        let domain = tolerated(&table, &support).and(&board.placement.available);
         for wish in &wishes {
             table.revise(&wish.amounts, |score, amount| {
                 (score.map(|score| softened(score, amount)), wish.reason(amount))
@@ -224,24 +230,11 @@ fn apply_anchors(board: &mut Board<'_>, collective: ResourceIdx, anchors: &[Anch
     }
 }
 
-/// The nodes on which the collective as a whole has a negative score, with the reason. What holds one instance there does not count.
-fn avoided_nodes(
-    board: &Board<'_>,
-    collective: ResourceIdx,
-    wishes: &[followers::Wish],
-) -> Vec<(NodeIdx, ScoreReason)> {
-    let table = &board.placement.tables[collective];
-    let disliked =
-        board.own_scores[collective].map(|score| score < Some(Score::ZERO)).and(&board.prospects(table));
-    let reason = |node| {
-        let total = wishes
-            .iter()
-            .filter_map(|wish| wish.amounts.get(node))
-            .fold(table.score(node)?, |sum, amount| sum + amount);
-        let penalty = table.steps(node).find(|step| step.to < Some(Score::ZERO))?;
-        (total < Score::ZERO).then_some((node, penalty.reason))
-    };
-    disliked.nodes().filter_map(reason).collect()
+/// The nodes on which a score is not negative, or is outweighed by the support of the followers.
+fn tolerated(table: &ScoreTable, support: &Scores) -> NodeMask {
+    table.scores().combine(support, |score, support| {
+        score.is_some_and(|score| score + support.unwrap_or_default() >= Score::ZERO)
+    })
 }
 
 /// A dependent's ban makes a node the last choice, but leaves it possible.

@@ -31,6 +31,8 @@ pub enum ScoreReason {
     Location(LocationIdx),
     /// The node's health attributes.
     Health,
+    /// The whole clone or bundle has a finite negative score on the node, which therefore offers no seat.
+    Avoided,
     /// The resource is active on the node.
     Stickiness,
     /// Constraints with `resource-discovery=exclusive` name only other nodes.

@@ -12,6 +12,8 @@ mod placing;
 
 mod safeguards;
 
+mod seats;
+
 use std::collections::HashSet;
 
 use super::*;
