@@ -41,3 +41,29 @@ fn a_penalty_that_no_dependent_outweighs_stops_the_instance() {
     let node = state.resource_state(instance).active_on[0];
     assert!(schedule.placement.scores(instance).has_reason(node, ScoreReason::Avoided));
 }
+
+/// The only instance of `d` is promoted with or apart from `g`, which runs on `n2`.
+fn promoted_by(score: &str) -> Example {
+    let mut example = Example::default().cloned("d", "promotable=true clone-max=1").primitive("g", "");
+    for node in ["n1", "n2"] {
+        example.constraints +=
+            &format!("<rsc_location id='l' rsc='d-clone' node='{node}' role='Promoted' score='10'/>");
+    }
+    example.constraints +=
+        &format!("<rsc_colocation id='c' rsc='d-clone' rsc-role='Promoted' with-rsc='g' score='{score}'/>");
+    example.ban("g", "n1").started("g", 2, 0)
+}
+
+/// Pacemaker starts the instance on the other node, and promotes nothing.
+#[test]
+fn the_only_instance_starts_where_it_can_be_promoted() {
+    assert_eq!(calls(&promoted_by("INFINITY").schedule()), ["promote d n2", "start d n2"]);
+
+    let apart = with(promoted_by("-INFINITY"), "<rsc_location id='l' rsc='d-clone' node='n2' score='5'/>");
+    assert_eq!(calls(&apart.schedule()), ["promote d n1", "start d n1"]);
+}
+
+#[test]
+fn a_running_instance_does_not_move_for_the_primary_of_its_promotion() {
+    assert_eq!(calls(&promoted_by("INFINITY").started("d", 1, 0).schedule()), [""; 0]);
+}
