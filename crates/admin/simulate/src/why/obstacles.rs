@@ -193,6 +193,7 @@ impl Relevance {
             | ReasonKind::TicketNotGranted { .. }
             | ReasonKind::TicketInStandby { .. }
             | ReasonKind::TicketLost { .. } => Relevance::Everywhere,
+            ReasonKind::NegativeCloneScore { penalty } => Relevance::of(penalty),
             ReasonKind::LeftOver { .. } => Relevance::LeftOver,
             ReasonKind::Location { rule: Some(_), facts, .. } if !facts.is_empty() => Relevance::Rule,
             ReasonKind::Location { .. }
