@@ -55,7 +55,10 @@ impl Agenda {
         let mut reached = Vec::new();
         let units = sorted_after(state, units, |unit| {
             reached.push(unit);
-            predecessors(board, unit, |_| true)
+            // A loop can be broken at an ordering after a promotion, which must not defeat a mandatory colocation.
+            let mut all = predecessors(board, unit, |_| true);
+            all.extend(board.relations.of(unit).prerequisites.iter().map(|needed| needed.unit(state)));
+            all
         });
 
         // A loop is never broken between the units of one resource.

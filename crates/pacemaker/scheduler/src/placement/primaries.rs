@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use base::Score;
 
-use super::units::{Prerequisite, Unit};
+use super::units::{Demand, Prerequisite, Unit};
 use super::{Board, Placement, ScoreReason, ScoreTable};
 use crate::constraints::{Colocation, ColocationIdx};
 use crate::node_map::{NodeMask, Scores};
@@ -29,8 +29,9 @@ impl Placement {
         let provider = |instance: &ResourceIdx| {
             let members = config.members(instance);
             let member = *if needs_all && *instance == subject { members.last() } else { members.first() }?;
-            // A dependent can use another instance instead of one that has been given up.
-            if needs_all && *instance != subject && state.resource_state(member).is_abandoned() {
+            // A dependent can use another instance instead of one of which any member has been given up.
+            let is_abandoned = members.iter().any(|member| state.resource_state(*member).is_abandoned());
+            if needs_all && *instance != subject && is_abandoned {
                 return None;
             }
             let site = self.site(state, member)?;
@@ -126,23 +127,73 @@ pub(super) fn anchors(board: &Board<'_>, unit: Unit) -> Vec<Anchor> {
     let decided = neighbours.primaries.iter().filter(|link| board.is_decided[link.other.slot()]);
     let mut anchors: Vec<_> = decided.filter_map(|link| Anchor::of(board, link.colocation)).collect();
 
-    for &Prerequisite { first, is_lasting } in neighbours
-        .prerequisites
-        .iter()
-        .filter(|needed| board.is_decided[Unit::of(state, needed.first, None).slot()])
-    {
-        let partners = board.placement.providers(state, first, None, false).into_iter().map(|(_, site)| site);
-        let running = state.resource_state(unit.resource()).active_on.iter().copied().filter(|_| !is_lasting);
-        let nodes = NodeMask::of(partners.chain(running));
+    for needed in &neighbours.prerequisites {
+        if !board.is_decided[needed.unit(state).slot()] {
+            continue;
+        }
+
+        let mut nodes = partner_sites(board, needed);
+        if !needed.is_lasting {
+            for site in undisturbed_sites(board, unit) {
+                nodes.set(site, true);
+            }
+        }
         anchors.push(Anchor {
             nodes,
             score: Score::INFINITY,
-            reason: ScoreReason::Prerequisite(first),
+            reason: ScoreReason::Prerequisite(needed.first),
             subject: unit.resource(),
-            collective: Some(first),
+            collective: Some(needed.first),
         });
     }
     anchors
+}
+
+/// The sites on which an interleaved prerequisite is met. Planning takes the role from an instance on any other site, so a
+/// promotion or a dependent that was placed there would stay down.
+fn partner_sites(board: &Board<'_>, needed: &Prerequisite) -> NodeMask {
+    let state = board.state;
+    let placement = &board.placement;
+    let is_usable = |member: &ResourceIdx| {
+        placement.node(*member).is_some() && state.resource_state(*member).blocked.is_none()
+    };
+    let sites = |collective, role| {
+        let instances = state.config.instances(collective).iter().filter(|instance| {
+            let members = state.config.members(instance);
+            needed.demand == Demand::Placed
+                || members.iter().all(|member| is_usable(member) && placement.role(*member) >= role)
+        });
+        NodeMask::of(instances.filter_map(|instance| placement.site(state, *instance)))
+    };
+
+    let service = state.config.service(needed.first);
+    match needed.demand {
+        Demand::Placed => sites(needed.first, Role::Started),
+        // A container is of no use without the service in it.
+        Demand::Started => sites(needed.first, Role::Started).and(&sites(service, Role::Started)),
+        Demand::Promoted => sites(service, Role::Promoted),
+    }
+}
+
+/// The sites on which an instance has the role of a unit already, and does not have to take it again after a failure.
+fn undisturbed_sites(board: &Board<'_>, unit: Unit) -> Vec<NodeIdx> {
+    let state = board.state;
+    let leaders = |collective| {
+        state.config.instances(collective).iter().map(|instance| state.config.members(instance)[0])
+    };
+
+    let Unit::Promoted(collective) = unit else {
+        let running = leaders(unit.resource()).map(|leader| state.resource_state(leader));
+        return running.filter(|own| !own.needs_stop).flat_map(|own| own.active_on.iter().copied()).collect();
+    };
+
+    let stays_promoted = |leader: &ResourceIdx| {
+        let own = state.resource_state(*leader);
+        let stays = board.placement.node(*leader).is_some_and(|node| own.active_on.contains(&node));
+        stays && !own.failed && state.role(*leader) == Role::Promoted
+    };
+    let promoted = leaders(state.config.service(collective)).filter(stays_promoted);
+    promoted.filter_map(|leader| board.placement.site(state, leader)).collect()
 }
 
 /// Whether a decided unit is only where its mandatory colocations allow it.

@@ -51,7 +51,8 @@ pub enum ScoreReason {
         /// The resource among those whose ban from the node is inherited.
         banned: Option<ResourceIdx>,
     },
-    /// The resource is interleaved with this clone or bundle and ordered after it, but it has no instance on the node.
+    /// The resource is interleaved with this clone or bundle and ordered after it, but it has no instance on the node
+    /// that is complete, is not blocked, and has the role that the ordering names.
     Prerequisite(ResourceIdx),
     /// `target-role` or a failure rules out the role.
     RoleLimit,

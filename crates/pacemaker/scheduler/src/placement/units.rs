@@ -6,9 +6,10 @@ use base::Score;
 
 use crate::config::Kind;
 use crate::constraints::{
-    Colocation, ColocationIdx, ColocationOrigin, Constraints, LocationIdx, OrderingKind,
+    Colocation, ColocationIdx, ColocationOrigin, Constraints, LocationIdx, Ordering, OrderingKind,
 };
 use crate::ids::{Idx, IndexVec};
+use crate::plan::Phase;
 use crate::{ClusterState, ResourceIdx, Role};
 
 /// How much the connection of a guest prefers the host. It works from any cluster node.
@@ -60,11 +61,29 @@ pub(super) struct Link {
     pub other: Unit,
 }
 
+/// What an interleaved instance needs of the instance of a prerequisite on its node.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Demand {
+    /// It has a node, whatever its condition.
+    Placed,
+    /// All its parts run, and none is blocked.
+    Started,
+    Promoted,
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Prerequisite {
     pub first: ResourceIdx,
-    /// A running instance needs it too, and not only a new one.
+    pub demand: Demand,
+    /// An instance that has its role already needs it too, and not only one that takes the role.
     pub is_lasting: bool,
+}
+
+impl Prerequisite {
+    /// The unit that decides where it is met.
+    pub fn unit(&self, state: &ClusterState) -> Unit {
+        Unit::of(state, self.first, (self.demand == Demand::Promoted).then_some(Role::Promoted))
+    }
 }
 
 #[derive(Clone, Default)]
@@ -98,12 +117,7 @@ impl Relations {
                 && ordering.first_phase.raises_role()
                 && ordering.then_phase.raises_role()
             {
-                let partners = ordering.first.iter().filter(|first| {
-                    config.are_interleaved(**first, ordering.then) && ordering.at_least.is_none()
-                });
-                all[Unit::of(state, ordering.then, None).slot()].prerequisites.extend(
-                    partners.map(|&first| Prerequisite { first, is_lasting: ordering.is_symmetrical }),
-                );
+                add_prerequisites(state, &mut all, ordering);
             }
         }
         for (index, location) in
@@ -147,6 +161,35 @@ impl Relations {
 
     pub fn of(&self, unit: Unit) -> &Neighbours {
         &self.0[unit.slot()]
+    }
+}
+
+/// Enters the interleaved prerequisites of a mandatory ordering between starts or promotions.
+fn add_prerequisites(state: &ClusterState, all: &mut [Neighbours], ordering: &Ordering) {
+    let config = &state.config;
+    let is_possible =
+        |resource, phase| phase == Phase::Start || config.can_be_promoted(config.service(resource));
+    let instances = Unit::of(state, ordering.then, None);
+    let dependent =
+        Unit::of(state, ordering.then, (ordering.then_phase == Phase::Promote).then_some(Role::Promoted));
+
+    for &first in &ordering.first {
+        if !config.are_interleaved(first, ordering.then) || ordering.at_least.is_some() {
+            continue;
+        }
+
+        // This much also holds if a loop has the instances placed before the promotion of their prerequisite.
+        let placed = Prerequisite { first, demand: Demand::Placed, is_lasting: ordering.is_symmetrical };
+        all[instances.slot()].prerequisites.push(placed);
+
+        if !is_possible(first, ordering.first_phase) || !is_possible(ordering.then, ordering.then_phase) {
+            continue;
+        }
+        let demand = if ordering.first_phase == Phase::Promote { Demand::Promoted } else { Demand::Started };
+        // An instance that is promoted already is not demoted while its partner is promoted elsewhere.
+        let is_stacked = [ordering.first_phase, ordering.then_phase] == [Phase::Promote; 2];
+        let is_lasting = ordering.is_symmetrical && !is_stacked;
+        all[dependent.slot()].prerequisites.push(Prerequisite { first, demand, is_lasting });
     }
 }
 

@@ -10,6 +10,8 @@ mod planning;
 
 mod placing;
 
+mod interleaving;
+
 mod safeguards;
 
 mod seats;
