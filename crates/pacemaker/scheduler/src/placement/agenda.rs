@@ -55,9 +55,8 @@ impl Agenda {
         let mut reached = Vec::new();
         let units = sorted_after(state, units, |unit| {
             reached.push(unit);
-            // A loop can be broken at an ordering after a promotion, which must not defeat a mandatory colocation.
             let mut all = predecessors(board, unit, |_| true);
-            all.extend(board.relations.of(unit).prerequisites.iter().map(|needed| needed.unit(state)));
+            all.extend(awaited_promotions(board, unit));
             all
         });
 
@@ -132,6 +131,17 @@ fn predecessors(board: &Board<'_>, unit: Unit, is_followed: fn(&Colocation) -> b
     units.extend(basis(board, unit));
 
     units
+}
+
+/// The promoted roles after which a unit is ordered. One that follows the unit through colocations is left out, because it would be
+/// decided without its primaries, and could move away from them.
+fn awaited_promotions(board: &Board<'_>, unit: Unit) -> Vec<Unit> {
+    let state = board.state;
+    let follows = |promotion: Unit| {
+        sorted_after(state, vec![promotion], |other| predecessors(board, other, |_| true)).contains(&unit)
+    };
+    let needed = board.relations.of(unit).prerequisites.iter().map(|needed| needed.unit(state));
+    needed.filter(|other| matches!(other, Unit::Promoted(_)) && !follows(*other)).collect()
 }
 
 /// A bundle is costly to move or demote, so it does not wait for an optional primary that is also its dependent.

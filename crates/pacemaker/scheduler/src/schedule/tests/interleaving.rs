@@ -101,3 +101,16 @@ fn a_dependent_leaves_a_failed_instance_that_cannot_start_again() {
         .with_address(1);
     assert_eq!(calls(&example.schedule()), ["start vip n2", "stop vip n1", "stop web n1"]);
 }
+
+#[test]
+fn a_promotion_stays_with_a_primary_that_depends_on_it() {
+    let mut example = Example::default()
+        .with_address(1)
+        .cloned("web", "interleave=true")
+        .started("web", 1, 0)
+        .with_promotable("db", [10, 100])
+        .order_with("db-clone", "web-clone", "first-action='promote' then-action='start'");
+    example.constraints +=
+        "<rsc_colocation id='c' rsc='db-clone' rsc-role='Promoted' with-rsc='vip' score='INFINITY'/>";
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
