@@ -185,14 +185,16 @@ fn unreachable(state: &ClusterState, node: NodeIdx, delayed: Phase) -> Reason {
     unrunnable(delayed, &format!("{} is {condition}", state.node_name(node)))
 }
 
-/// An interleaved prerequisite has no instance on the node.
+/// An interleaved prerequisite has no suitable instance on the node.
 pub(super) fn no_partner(schedule: &Schedule, first: ResourceIdx) -> Reason {
     let start = Phase::Start.of(first);
     if schedule.plan.obstacle(start).is_some() {
         return ordered_after(&schedule.state, start);
     }
     let id = &schedule.state.resource(first).id;
-    unrunnable(Phase::Start, &format!("it is interleaved with {id}, which has no instance on its node"))
+    let text =
+        format!("it is interleaved with {id}, which has no instance on its node that satisfies the ordering");
+    unrunnable(Phase::Start, &text)
 }
 
 /// A mandatory colocation that placement could not secure.

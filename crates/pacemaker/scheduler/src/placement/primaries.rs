@@ -133,10 +133,8 @@ pub(super) fn anchors(board: &Board<'_>, unit: Unit) -> Vec<Anchor> {
         }
 
         let mut nodes = partner_sites(board, needed);
-        if !needed.is_lasting {
-            for site in undisturbed_sites(board, unit) {
-                nodes.set(site, true);
-            }
+        for site in exempt_sites(board, unit, needed) {
+            nodes.set(site, true);
         }
         anchors.push(Anchor {
             nodes,
@@ -175,14 +173,17 @@ fn partner_sites(board: &Board<'_>, needed: &Prerequisite) -> NodeMask {
     }
 }
 
-/// The sites on which an instance has the role of a unit already, and does not have to take it again after a failure.
-fn undisturbed_sites(board: &Board<'_>, unit: Unit) -> Vec<NodeIdx> {
+/// The sites on which a healthy instance has the role of a unit already, and keeps it without the prerequisite.
+fn exempt_sites(board: &Board<'_>, unit: Unit, needed: &Prerequisite) -> Vec<NodeIdx> {
     let state = board.state;
     let leaders = |collective| {
         state.config.instances(collective).iter().map(|instance| state.config.members(instance)[0])
     };
 
     let Unit::Promoted(collective) = unit else {
+        if needed.is_lasting {
+            return Vec::new();
+        }
         let running = leaders(unit.resource()).map(|leader| state.resource_state(leader));
         return running.filter(|own| !own.needs_stop).flat_map(|own| own.active_on.iter().copied()).collect();
     };
@@ -192,7 +193,13 @@ fn undisturbed_sites(board: &Board<'_>, unit: Unit) -> Vec<NodeIdx> {
         let stays = board.placement.node(*leader).is_some_and(|node| own.active_on.contains(&node));
         stays && !own.failed && state.role(*leader) == Role::Promoted
     };
-    let promoted = leaders(state.config.service(collective)).filter(stays_promoted);
+    // If an instance is already promoted apart from its promoted partner, a late demotion protects nothing.
+    let is_exempt = |leader: &ResourceIdx| {
+        let partner = state.config.service(needed.first);
+        !needed.is_lasting
+            || (needed.demand == Demand::Promoted && !state.is_promoted_beside(*leader, partner))
+    };
+    let promoted = leaders(state.config.service(collective)).filter(stays_promoted).filter(is_exempt);
     promoted.filter_map(|leader| board.placement.site(state, leader)).collect()
 }
 

@@ -186,10 +186,7 @@ fn add_prerequisites(state: &ClusterState, all: &mut [Neighbours], ordering: &Or
             continue;
         }
         let demand = if ordering.first_phase == Phase::Promote { Demand::Promoted } else { Demand::Started };
-        // An instance that is promoted already is not demoted while its partner is promoted elsewhere.
-        let is_stacked = [ordering.first_phase, ordering.then_phase] == [Phase::Promote; 2];
-        let is_lasting = ordering.is_symmetrical && !is_stacked;
-        all[dependent.slot()].prerequisites.push(Prerequisite { first, demand, is_lasting });
+        all[dependent.slot()].prerequisites.push(Prerequisite { demand, ..placed });
     }
 }
 

@@ -138,20 +138,6 @@ pub(super) fn has_unmanaged_connection(state: &ClusterState, node: NodeIdx) -> b
     !own.managed && own.blocked.is_none() && is_open && state.config.node_launcher(node).is_none_or(is_held)
 }
 
-/// Whether a primitive and an instance of a clone are now promoted on the same host.
-fn is_promoted_beside(state: &ClusterState, primitive: ResourceIdx, clone: ResourceIdx) -> bool {
-    let promoted_on = |resource| {
-        let node = state.current_node(resource).filter(|_| state.role(resource) == Role::Promoted)?;
-        match state.node(node).replica {
-            Some(_) => state.current_node(state.config.node_launcher(node)?),
-            None => Some(node),
-        }
-    };
-
-    let Some(host) = promoted_on(primitive) else { return false };
-    state.config.primitives(clone).any(|partner| promoted_on(partner) == Some(host))
-}
-
 /// The resource that performs a step. A bundle starts and stops with its containers, and changes its role with its primitive.
 fn performer(state: &ClusterState, step: Step) -> Option<ResourceIdx> {
     match step.phase {
@@ -217,7 +203,7 @@ impl<'a> Collector<'a, '_> {
                 let need = Need { dependent, prerequisite, scope, bond, trigger };
                 let is_stacked =
                     is_interleaved && [ordering.first_phase, ordering.then_phase] == [Phase::Promote; 2];
-                if is_stacked && !is_promoted_beside(state, primitive, performer) {
+                if is_stacked && !state.is_promoted_beside(primitive, performer) {
                     // Pacemaker can leave an instance promoted without its partner. No demotion has to wait for it any more.
                     self.needs.push(Need { bond: Bond::Initial, ..need });
                     self.needs.push(Need { scope: Scope::Any, ..need });

@@ -69,6 +69,7 @@ fn stacked(lower: [&str; 2]) -> Schedule {
         .recorded("upper", 1, "start=0@1 promote=0@2")
         .recorded("upper", 2, "start=0@1");
     example.constraints += "<rsc_location id='l' rsc='lower-clone' role='Promoted' node='n2' score='100'/>\
+        <rsc_location id='u' rsc='upper-clone' role='Promoted' node='n2' score='5'/>\
         <rsc_order id='o' first='lower-clone' first-action='promote' then='upper-clone' then-action='promote'/>";
     example.schedule()
 }
@@ -77,7 +78,10 @@ fn stacked(lower: [&str; 2]) -> Schedule {
 #[test]
 fn a_stacked_instance_is_demoted_before_its_partner() {
     let schedule = stacked(["start=0@1 promote=0@2", "start=0@1"]);
-    assert_sequence(&schedule, &["upper_demote_0 n1", "lower_demote_0 n1", "lower_promote_0 n2"]);
+    assert_sequence(
+        &schedule,
+        &["upper_demote_0 n1", "lower_demote_0 n1", "lower_promote_0 n2", "upper_promote_0 n2"],
+    );
 }
 
 #[test]
