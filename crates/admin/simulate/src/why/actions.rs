@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use base::{Score, Task};
 use scheduler::graph::{Action, Work};
 use scheduler::plan::{Cause, Phase, Step};
-use scheduler::{NodeIdx, ResourceIdx, Schedule};
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Schedule};
 
 use super::{
     Reason, ReasonKind, answer, bans, causes, conditions, displacement, obstacles, promotion, waits,
@@ -184,12 +184,22 @@ fn of_failure(schedule: &Schedule, primitive: ResourceIdx) -> Reason {
     let resource = state.resource(primitive);
     let beneath =
         nodes.iter().flat_map(|node| [state.node(*node).connection, state.config.node_launcher(*node)]);
-    let mut suspects = std::iter::once(primitive)
+    let suspects = std::iter::once(primitive)
         .chain(resource.launched.iter().copied())
         .chain(resource.launcher)
         .chain(beneath.flatten());
 
-    let failure = suspects.find_map(|suspect| {
+    failed_operation(state, suspects)
+        .or_else(|| nodes.iter().find_map(|node| unusable(schedule, *node)))
+        .unwrap_or_else(|| Reason::plain(ReasonKind::NeedsRecovery))
+}
+
+/// The latest failed operation of the first suspect that has one.
+pub(super) fn failed_operation(
+    state: &ClusterState,
+    mut suspects: impl Iterator<Item = ResourceIdx>,
+) -> Option<Reason> {
+    let failure = *suspects.find_map(|suspect| {
         // An old failure on another node does not explain a recovery.
         let active_on = &state.resource_state(suspect).active_on;
         let is_current = |node| active_on.is_empty() || active_on.contains(&node);
@@ -198,19 +208,12 @@ fn of_failure(schedule: &Schedule, primitive: ResourceIdx) -> Reason {
             .failures
             .iter()
             .rfind(|failure| failure.resource == suspect && is_current(failure.node))
-    });
-    if let Some(&failure) = failure
-        && let Some(task) = state.record(failure).task()
-    {
-        return Reason::plain(ReasonKind::OperationFailed {
-            resource: state.resource(failure.resource).id.to_string(),
-            task,
-            node: state.node_name(failure.node).to_string(),
-            exit_reason: causes::exit_reason(state.record(failure)),
-        });
-    }
-    nodes
-        .iter()
-        .find_map(|node| unusable(schedule, *node))
-        .unwrap_or_else(|| Reason::plain(ReasonKind::NeedsRecovery))
+    })?;
+
+    Some(Reason::plain(ReasonKind::OperationFailed {
+        resource: state.resource(failure.resource).id.to_string(),
+        task: state.record(failure).task()?,
+        node: state.node_name(failure.node).to_string(),
+        exit_reason: causes::exit_reason(state.record(failure)),
+    }))
 }

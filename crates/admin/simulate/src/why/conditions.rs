@@ -7,7 +7,7 @@ use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 use xml::Element;
 
-use super::{NodeCondition, Reason, ReasonKind, causes, waits};
+use super::{NodeCondition, Reason, ReasonKind, actions, causes, waits};
 
 /// Why nothing may run on a node.
 pub(super) fn of_node(schedule: &Schedule, node: NodeIdx) -> Option<Reason> {
@@ -85,6 +85,7 @@ pub(super) fn of_resource(schedule: &Schedule, primitive: ResourceIdx) -> Vec<Re
     } else if state.resource_state(primitive).blocked.is_some() {
         found.push(blocked(schedule, primitive));
     } else if !state.is_controlled(primitive) {
+        found.extend(failed_connection(state, primitive));
         found.push(unmanaged(state, primitive));
     }
     if is_disabled(state, primitive) {
@@ -97,6 +98,20 @@ pub(super) fn of_resource(schedule: &Schedule, primitive: ResourceIdx) -> Vec<Re
         found.extend(causes::beyond_scores(schedule, primitive));
     }
     found
+}
+
+/// The failure of a connection that the cluster leaves alone, for the connection itself and for the resources behind it.
+/// No recovery is planned, so no action would name that failure.
+fn failed_connection(state: &ClusterState, primitive: ResourceIdx) -> Option<Reason> {
+    let nodes = state.resource_state(primitive).active_on.iter();
+    let beneath = nodes.filter_map(|node| state.node(*node).connection);
+    let own = state.resource(primitive).is_connection.then_some(primitive);
+
+    let failed = own
+        .into_iter()
+        .chain(beneath)
+        .filter(|connection| state.resource_state(*connection).failed && !state.is_controlled(*connection));
+    actions::failed_operation(state, failed)
 }
 
 pub(super) fn is_disabled(state: &ClusterState, resource: ResourceIdx) -> bool {

@@ -59,9 +59,17 @@ fn start_is_delayed(answer: &Answer) -> bool {
 
 fn state_and_plan(answer: &Answer) -> String {
     let is_blocked = answer.reasons.iter().any(|reason| reason.kind == ReasonKind::Blocked);
+    let failed_connection = answer.reasons.iter().find_map(|reason| match &reason.kind {
+        ReasonKind::OperationFailed { resource, .. } => Some(resource),
+        _ => None,
+    });
     let now = match answer.active_on.as_slice() {
         [] => "is stopped".to_string(),
         [node] if is_blocked => format!("has failed on {node} (state unknown)"),
+        [node] if failed_connection == Some(&answer.resource) => format!("has failed on {node}"),
+        [node] if failed_connection.is_some() => {
+            format!("was active on {node}, whose connection has failed,")
+        }
         [node] if answer.outlook == Outlook::Recovery => format!("has failed on {node}"),
         [node] if answer.role == "Promoted" => format!("is promoted on {node}"),
         [node] => format!("is running on {node}"),
