@@ -66,6 +66,10 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
         add(format!("{}.", protection.verdict.text(l).trim_end_matches('.')), true);
     }
     for change in &found.changes {
+        if change.kind == Kind::Stalled {
+            add(format!("{}.", change.text(l)), true);
+            continue;
+        }
         let reason = change.obstacle.as_ref().map(|reason| format!(": {}", reason.kind.text(l)));
         let is_loss = change.to.is_empty() && !change.from.is_empty() && change.kind != Kind::Demote;
         add(format!("{}{}.", change.text(l), reason.unwrap_or_default()), is_loss);
@@ -107,6 +111,10 @@ impl Translate for Change {
             Kind::Promote => format!("{id} se promueve en {to}"),
             Kind::Demote => format!("{id} se degrada en {to}"),
             Kind::Nowhere => format!("{id} no puede iniciarse en ningún nodo"),
+            Kind::Stalled => match &self.obstacle {
+                Some(reason) => format!("{id} queda en espera: {}", reason.kind.spanish()),
+                None => format!("{id} queda en espera"),
+            },
         }
     }
 }

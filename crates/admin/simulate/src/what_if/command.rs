@@ -97,5 +97,6 @@ fn name(kind: Kind) -> &'static str {
         Kind::Promote => "promote",
         Kind::Demote => "demote",
         Kind::Nowhere => "nowhere",
+        Kind::Stalled => "stalled",
     }
 }

@@ -11,7 +11,7 @@ use base::ExitCode;
 use base::iso8601::Zone;
 use corosync_client::Detection;
 use event_log::seconds;
-use scheduler::{ClusterState, Role, Settings};
+use scheduler::{ClusterState, Role, Schedule, Settings};
 use serde_json::json;
 use xml::{Document, Element};
 
@@ -149,7 +149,12 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
             let graph = decided.graph_xml();
             let wait_ms =
                 status::fencing_delay::device_delay_ms(&cib, &case.node).end() + priority_delay_ms(&graph);
-            follow(&graph, &all, wait_ms, &mut case);
+            let (stalled, free): (Vec<_>, Vec<_>) =
+                all.iter().copied().partition(|service| is_stalled(&decided, service));
+            follow(&graph, &free, wait_ms, &mut case);
+
+            let lost = stalled.iter().filter(|service| service.node == case.node);
+            case.away.extend(lost.map(|service| service.id.to_string()));
         }
         cases.push(case);
     }
@@ -186,10 +191,20 @@ fn services<'a>(cluster: &ClusterState, places: &'a Places) -> Vec<Service<'a>> 
     found
 }
 
+#[derive(Clone, Copy)]
 struct Service<'a> {
     id: &'a str,
     node: &'a str,
     back_by: &'static str,
+}
+
+/// Whether the operation that would recover a service waits for a loop of orderings.
+fn is_stalled(schedule: &Schedule, service: &Service<'_>) -> bool {
+    schedule.graph.actions.enumerate().any(|(index, action)| {
+        schedule.graph.awaited_loop(index).is_some()
+            && action.task().to_string() == service.back_by
+            && action.resource.is_some_and(|own| schedule.state.resource(own).configured_id() == service.id)
+    })
 }
 
 /// An action of a graph.
@@ -467,6 +482,34 @@ mod tests {
             <nvpair id='n' name='remote-node' value='far'/></meta_attributes></primitive>";
         let said = answer(guest, &["far"]);
         assert!(said.contains("stop of vm") && said.contains("start of web on far"), "{said}");
+    }
+
+    /// Both resources run on n1, and neither can start on n2 before the other.
+    #[test]
+    fn a_service_in_an_ordering_loop_is_not_recovered() {
+        let member = "in_ccm='true' crmd='online' join='member' expected='member'";
+        let text = format!(
+            "<cib validate-with='pacemaker-3.9' have-quorum='1' dc-uuid='1'><configuration><crm_config/><nodes>\
+             <node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+             <primitive id='power' class='stonith' type='fence_x'/><group id='g'>\
+             <primitive id='db' class='ocf' provider='pacemaker' type='Dummy'/>\
+             <primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/></group></resources><constraints>\
+             <rsc_location id='l' rsc='g' node='n1' score='100'/></constraints></configuration><status>\
+             <node_state id='1' uname='n1' {member}/><node_state id='2' uname='n2' {member}/></status></cib>"
+        );
+        let mut cib = at_rest(Document::parse(&text).unwrap(), 0, Zone::Fixed(0)).unwrap();
+        let constraints = cib_model::find::section(&mut cib, "constraints");
+        cib.append_with(constraints, "rsc_order", &[("id", "o"), ("first", "web"), ("then", "db")]);
+
+        let facts = Facts {
+            live: &|| Ok(cib.clone()),
+            keeps_quorum: &|_| Some(true),
+            detection: &|| None,
+            outages: &Vec::new,
+            device_vote_ms: &|| None,
+        };
+        let said = run(&Args::default(), &facts).unwrap_or_else(|failure| failure.1);
+        assert!(said.contains("db and web are not recovered") && !said.contains("no quorum"), "{said}");
     }
 
     #[test]

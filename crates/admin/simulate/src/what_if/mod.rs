@@ -24,9 +24,9 @@ pub use error::Error;
 use passing::Passing;
 pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};
 use scheduler::config::{QuorumPolicy, Resource};
-use scheduler::graph::{Power, Subject};
+use scheduler::graph::{Action, Power, Subject, Work};
 use scheduler::observed::ResourceState;
-use scheduler::{ClusterState, ResourceIdx, Role, Schedule, Settings, schedule};
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule, Settings, schedule};
 pub use text::list;
 pub use trial::{Outlook, Trial};
 use xml::Document;
@@ -68,7 +68,7 @@ pub struct Change {
     pub kind: Kind,
     pub from: Vec<String>,
     pub to: Vec<String>,
-    /// Why it runs nowhere in the end.
+    /// Why it runs nowhere in the end, or why it is stalled.
     pub obstacle: Option<Reason>,
 }
 
@@ -85,6 +85,8 @@ pub enum Kind {
     Demote,
     /// It is new and does not start.
     Nowhere,
+    /// One of its actions waits for a loop of orderings, and never runs.
+    Stalled,
 }
 
 /// Where each resource is active, and in which role.
@@ -169,6 +171,7 @@ fn predict_after(
         {
             changes.iter_mut().for_each(|change| change.obstacle = obstacle(&decision, resource));
         }
+        changes.extend(played.passing.stall(resource));
         found.changes.extend(changes);
     }
     Ok(found)
@@ -210,11 +213,12 @@ fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> R
             return Err(Error::Injection(error.clone()));
         }
         request.injections = Injections::default();
-        let (Some(schedule), Some(output)) = (run.decided, run.output) else { break };
+        let (Some(schedule), Some(mut output)) = (run.decided, run.output) else { break };
         let did = note_actions(&schedule, &mut played.fenced, &mut played.passing);
+        remote::record_fencing(&mut output, &schedule, now_s);
         played.state = output;
 
-        // Actions that wait for a node which cannot be fenced will wait forever.
+        // Actions that wait for a loop of orderings will wait forever.
         let is_stuck = !run.complete && std::mem::replace(&mut was_incomplete, true);
         if !did || is_stuck {
             played.is_settled = true;
@@ -318,24 +322,40 @@ fn places(cluster: &ClusterState) -> Places {
     found
 }
 
+/// The actions of a transition, without those that wait for a loop of orderings.
+fn executed(schedule: &Schedule) -> impl Iterator<Item = &Action> {
+    let graph = &schedule.graph;
+    graph
+        .actions
+        .enumerate()
+        .filter(|(index, _)| graph.awaited_loop(*index).is_none())
+        .map(|(_, action)| action)
+}
+
+/// The nodes that a transition switches off or reboots.
+fn fenced_nodes(schedule: &Schedule) -> Vec<NodeIdx> {
+    let fencings =
+        executed(schedule).filter(|action| matches!(action.work, Work::Fence(Power::Off | Power::Reboot)));
+    fencings.filter_map(|action| action.node).collect()
+}
+
 /// Records the fenced nodes and the passing actions. Returns false if the transition is empty.
 fn note_actions(schedule: &Schedule, fenced: &mut Vec<String>, passing: &mut Passing) -> bool {
-    let (cluster, mut any) = (&schedule.state, false);
     passing.note_stops(schedule);
+    passing.note_stalls(schedule);
+
+    let targets = fenced_nodes(schedule);
+    let mut any = false;
     for line in schedule.summary() {
         match line.subject {
-            Subject::Fencing { power, .. } => {
+            Subject::Fencing { node, power, .. } if power != Power::On && targets.contains(&node) => {
                 // The attribute names a guest together with its launcher.
                 let node = line.attrs.into_iter().find(|(name, _)| *name == "node").map(|(_, node)| node);
-                fenced.extend(node.filter(|node| power != Power::On && !fenced.contains(node)));
+                fenced.extend(node.filter(|node| !fenced.contains(node)));
             }
+            Subject::Fencing { .. } => {}
             Subject::Resource(change) if change.is_blocked => continue,
-            Subject::Resource(change) => {
-                let id = cluster.resource(change.resource).configured_id();
-                if let Some(node) = change.source {
-                    passing.note(id, change.change, cluster.node_name(node));
-                }
-            }
+            Subject::Resource(change) => passing.note(schedule, &change),
         }
         any = true;
     }

@@ -3,38 +3,59 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::Task;
-use cib_model::text::clone_strip;
-use scheduler::{Role, Schedule, graph};
+use scheduler::graph::{self, ResourceChange, Work};
+use scheduler::plan::Phase;
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 
-use super::{Change, Kind, change};
+use super::{Change, Kind, change, executed};
+use crate::why::{Reason, stall};
 
-/// Each entry is a resource and a node.
+/// Each entry of the sets is a resource and a node.
 #[derive(Debug, Default)]
 pub(super) struct Passing {
     pub stopped: BTreeSet<(String, String)>,
     reloaded: BTreeSet<(String, String)>,
     demoted: BTreeSet<(String, String)>,
+    /// The resources that wait for a loop of orderings.
+    pub stalled: BTreeMap<String, Reason>,
 }
 
 impl Passing {
-    pub fn note(&mut self, resource: &str, action: graph::Change, node: &str) {
+    pub fn note(&mut self, schedule: &Schedule, planned: &ResourceChange) {
         use graph::Change::{
             Demote, Migrate, Move, Promote, Recover, Reload, Repromote, Restart, Start, Stop,
         };
-        let entries = match action {
-            Restart | Recover | Stop | Move => &mut self.stopped,
-            Reload => &mut self.reloaded,
-            Demote | Repromote => &mut self.demoted,
+        let (entries, work) = match planned.change {
+            Restart | Recover | Stop | Move => (&mut self.stopped, Work::Role(Phase::Stop)),
+            Reload => (&mut self.reloaded, Work::Reload),
+            Demote | Repromote => (&mut self.demoted, Work::Role(Phase::Demote)),
             Start | Promote | Migrate => return,
         };
-        entries.insert((resource.into(), node.into()));
+
+        let Schedule { state, graph, .. } = schedule;
+        let is_stalled = graph
+            .actions_of(planned.resource)
+            .any(|(index, action)| action.work == work && graph.awaited_loop(index).is_some());
+        if let Some(node) = planned.source.filter(|_| !is_stalled) {
+            entries.insert(entry(state, planned.resource, node));
+        }
+    }
+
+    /// Replaces the stalls of the previous transition, because its other actions may have opened the loop.
+    pub fn note_stalls(&mut self, schedule: &Schedule) {
+        self.stalled.clear();
+        for (index, resource) in schedule.state.config.resources.enumerate() {
+            if let Some(reason) = resource.is_primitive().then(|| stall(schedule, index)).flatten() {
+                self.stalled.entry(resource.configured_id().to_string()).or_insert(reason);
+            }
+        }
     }
 
     /// The summary of a transition names only one node of a resource that is active on several.
     pub fn note_stops(&mut self, schedule: &Schedule) {
         let entries = |task: Task| -> BTreeSet<(String, String)> {
-            let calls = schedule.agent_calls().filter(|call| call.task == task);
-            calls.map(|call| (clone_strip(call.resource).into(), call.node.into())).collect()
+            let calls = executed(schedule).filter(|action| action.calls_executor() && action.task() == task);
+            calls.filter_map(|action| Some(entry(&schedule.state, action.resource?, action.node?))).collect()
         };
         // The stop after a live migration interrupts nothing.
         self.stopped.extend(entries(Task::Stop).difference(&entries(Task::MigrateTo)).cloned());
@@ -44,6 +65,12 @@ impl Passing {
         self.stopped.extend(other.stopped);
         self.reloaded.extend(other.reloaded);
         self.demoted.extend(other.demoted);
+        self.stalled.extend(other.stalled);
+    }
+
+    pub fn stall(&self, resource: &str) -> Option<Change> {
+        let obstacle = Some(self.stalled.get(resource)?.clone());
+        Some(Change { obstacle, ..change(resource, Kind::Stalled, Vec::new(), Vec::new()) })
     }
 
     /// What happens to a resource on the nodes where it runs both at first and in the end.
@@ -77,4 +104,8 @@ impl Passing {
         }
         changes
     }
+}
+
+fn entry(state: &ClusterState, resource: ResourceIdx, node: NodeIdx) -> (String, String) {
+    (state.resource(resource).configured_id().to_string(), state.node_name(node).to_string())
 }

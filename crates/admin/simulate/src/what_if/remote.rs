@@ -1,10 +1,16 @@
 //! Remote and guest nodes in a simulation.
 
-use scheduler::ClusterState;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use cib_model::text::clone_strip;
 use scheduler::config::NodeKind;
+use scheduler::graph::{Action, Work};
+use scheduler::plan::Phase;
+use scheduler::{ClusterState, NodeIdx, Schedule};
 use xml::Document;
 
-use super::{Error, monitor_intervals_ms, node_named};
+use super::{Error, executed, fenced_nodes, monitor_intervals_ms, node_named};
 
 /// Whether a node is a remote or guest node.
 pub(super) fn is_remote(cluster: &ClusterState, name: &str) -> bool {
@@ -38,5 +44,53 @@ pub(super) fn keep_down(cib: &mut Document, cluster: &ClusterState, lost: &[Stri
             let ban = [("id", &*id), ("rsc", name), ("node", &*host.name), ("score", "-INFINITY")];
             cib.append_with(constraints, "rsc_location", &ban);
         }
+    }
+}
+
+/// Records the fencing of remote and guest nodes as the controller does. `crm_simulate` leaves that out of the CIB that
+/// it saves, so each further transition would fence them again.
+pub(super) fn record_fencing(cib: &mut Arc<Document>, schedule: &Schedule, now_s: i64) {
+    let cluster = &schedule.state;
+    for node in fenced_nodes(schedule) {
+        if cluster.node(node).is_guest() {
+            forget_stopped(Arc::make_mut(cib), schedule, node);
+        } else if cluster.node(node).kind == NodeKind::Remote {
+            set_fenced(Arc::make_mut(cib), cluster.node_name(node), now_s);
+        }
+    }
+
+    // A node that is connected again has to be fenced again after its next failure.
+    for connection in starts(schedule).filter_map(|action| action.resource) {
+        let resource = cluster.resource(connection);
+        if resource.is_connection {
+            set_fenced(Arc::make_mut(cib), &resource.id, 0);
+        }
+    }
+}
+
+fn starts(schedule: &Schedule) -> impl Iterator<Item = &Action> {
+    executed(schedule).filter(|action| action.work == Work::Role(Phase::Start) && action.calls_executor())
+}
+
+fn set_fenced(cib: &mut Document, node: &str, when_s: i64) {
+    if let Some(state) = cib_model::status::node_named(cib, node).map(|state| state.element().id()) {
+        cib.set_attr(state, "node_fenced", &when_s.to_string());
+    }
+}
+
+/// Deletes the histories of a fenced guest, except for those of the resources that have started in it since.
+fn forget_stopped(cib: &mut Document, schedule: &Schedule, guest: NodeIdx) {
+    let cluster = &schedule.state;
+    let Some(state) = cib_model::status::node_named(cib, cluster.node_name(guest)) else { return };
+
+    let in_guest = starts(schedule).filter(|action| action.node == Some(guest));
+    let started: BTreeSet<&str> = in_guest
+        .filter_map(|action| Some(cluster.resource(action.resource?).configured_id().as_str()))
+        .collect();
+
+    let stopped =
+        state.histories().filter(|history| history.id().is_none_or(|id| !started.contains(clone_strip(id))));
+    for history in stopped.map(|history| history.element().id()).collect::<Vec<_>>() {
+        cib.remove(history);
     }
 }

@@ -29,6 +29,10 @@ impl fmt::Display for Change {
             Kind::Promote => write!(f, "{id} is promoted on {to}"),
             Kind::Demote => write!(f, "{id} is demoted on {to}"),
             Kind::Nowhere => write!(f, "{id} cannot start on any node"),
+            Kind::Stalled => match &self.obstacle {
+                Some(reason) => write!(f, "{id} {reason}"),
+                None => write!(f, "{id} is stalled"),
+            },
         }
     }
 }
@@ -67,12 +71,20 @@ pub(super) fn lines(Outlook { scenario, found, protection, left_running }: &Outl
     if let Some(text) = protection {
         line(text.to_string());
     }
-    for change in &found.changes {
+    let (stalled, performed): (Vec<_>, Vec<_>) =
+        found.changes.iter().partition(|change| change.kind == Kind::Stalled);
+    for change in performed {
         let reason = change.obstacle.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
         line(format!("{change}{reason}."));
         if let Some(fix) = change.obstacle.as_ref().and_then(|reason| reason.remedy.as_ref()) {
             line(format!("  Next: {fix}"));
         }
+    }
+    for change in &stalled {
+        line(format!("{change}."));
+    }
+    if let Some(fix) = stalled.iter().find_map(|change| change.obstacle.as_ref()?.remedy.as_ref()) {
+        line(format!("  Next: {fix}"));
     }
     for (resource, node) in left_running {
         line(format!("{resource} is unmanaged: it keeps running on {node} without cluster control."));

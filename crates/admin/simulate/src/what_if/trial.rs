@@ -221,9 +221,11 @@ impl Trial {
     /// Also if nothing stops.
     pub fn stop_for_restart(&mut self, id: &str, disabled: Document) -> Result<(), Error> {
         self.state = disabled;
-        self.settle(Injections::default())?
-            .then_some(())
-            .ok_or_else(|| Error::NotRestartable { id: id.into() })
+        let has_stopped = self.settle(Injections::default())?;
+
+        // The result names the loop that holds up a stop.
+        let is_stalled = !self.passing.stalled.is_empty();
+        (has_stopped || is_stalled).then_some(()).ok_or_else(|| Error::NotRestartable { id: id.into() })
     }
 
     /// Like [`Trial::finish`], but first resolves the names of the lost nodes and works out whether quorum is kept.

@@ -80,7 +80,11 @@ pub(super) fn of_score(
             Some(Remedy::ShowUtilization(id(resource))),
         ),
         ScoreReason::NodeUnavailable => plain(NO_ROOM, ReasonKind::NodeUnavailable),
-        ScoreReason::NodeLimit => plain(NO_ROOM, ReasonKind::NoRoomForInstance),
+        ScoreReason::NodeLimit => {
+            let is_replica = state.resource(state.config.top(resource)).as_bundle().is_some();
+            let option = if is_replica { "replicas-per-host" } else { "clone-node-max" };
+            plain(NO_ROOM, ReasonKind::NoRoomForInstance { option })
+        }
         ScoreReason::TotalLimit => plain("collective_limit_reached", ReasonKind::CloneMaxReached),
         ScoreReason::AgentScore => plain("promotion score", ReasonKind::PromotionScore),
         ScoreReason::NoAgentScore => plain("promotion score", ReasonKind::NoPromotionScore),

@@ -12,7 +12,7 @@ impl ReasonKind {
             Self::ShutdownLock => "shutdown-lock",
             Self::NoCapacity => "no-capacity",
             Self::CloneMaxReached => "clone-max-reached",
-            Self::NoRoomForInstance => "no-room-for-instance",
+            Self::NoRoomForInstance { .. } => "no-room-for-instance",
             Self::TicketNotGranted { .. } => "ticket-not-granted",
             Self::TicketInStandby { .. } => "ticket-in-standby",
             Self::TicketLost { .. } => "ticket-lost",

@@ -181,12 +181,16 @@ enum Relevance {
     Intended,
     /// A guest node that was not up when the resource was placed.
     Unavailable,
+    /// A limit on the number of instances.
     Routine,
+    /// The node is of a kind that could never run the resource.
+    Unsuitable,
 }
 
 impl Relevance {
     fn of(kind: &ReasonKind) -> Relevance {
         match kind {
+            ReasonKind::BundleNode | ReasonKind::NeedsClusterNode => Relevance::Unsuitable,
             _ if kind.is_routine() => Relevance::Routine,
             ReasonKind::Colocation(Colocation { missing: Some(_), .. })
             | ReasonKind::Failure { failure: Failure::Fatal, .. }

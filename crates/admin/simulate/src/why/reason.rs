@@ -74,7 +74,10 @@ pub enum ReasonKind {
     ShutdownLock,
     NoCapacity,
     CloneMaxReached,
-    NoRoomForInstance,
+    /// `option` sets the limit.
+    NoRoomForInstance {
+        option: &'static str,
+    },
     TicketNotGranted {
         ticket: String,
     },
@@ -275,7 +278,10 @@ impl ReasonKind {
     pub(super) fn is_routine(&self) -> bool {
         matches!(
             self,
-            Self::CloneMaxReached | Self::NoRoomForInstance | Self::BundleNode | Self::NeedsClusterNode
+            Self::CloneMaxReached
+                | Self::NoRoomForInstance { .. }
+                | Self::BundleNode
+                | Self::NeedsClusterNode
         )
     }
 }
@@ -302,8 +308,8 @@ impl fmt::Display for ReasonKind {
             Self::CloneMaxReached => {
                 write!(f, "the maximum number of instances is already placed (clone-max)")
             }
-            Self::NoRoomForInstance => {
-                write!(f, "the node is taken by another instance (clone-node-max)")
+            Self::NoRoomForInstance { option } => {
+                write!(f, "the node is taken by another instance ({option})")
             }
             Self::TicketNotGranted { ticket } => write!(f, "the required ticket {ticket} is not granted"),
             Self::TicketInStandby { ticket } => write!(f, "the required ticket {ticket} is in standby"),

@@ -57,6 +57,21 @@ pub(super) fn of_loop(schedule: &Schedule, action: ActionIdx) -> Option<Reason> 
     Some(Reason::new("ordering loop", ReasonKind::Unrunnable { task, reason }, Some(Remedy::ShowConstraints)))
 }
 
+/// The first change of a primitive that waits for a loop of orderings.
+pub(crate) fn stall(schedule: &Schedule, primitive: ResourceIdx) -> Option<Reason> {
+    let changes = schedule.graph.actions_of(primitive).filter_map(|(index, action)| {
+        let position = match action.work {
+            Work::Role(Phase::Demote) | Work::MigrateTo(_) | Work::Reload => 0,
+            Work::Role(Phase::Stop) => 1,
+            Work::Role(Phase::Start) => 2,
+            Work::Role(Phase::Promote) => 3,
+            _ => return None,
+        };
+        Some((position, of_loop(schedule, index)?))
+    });
+    changes.min_by_key(|(position, _)| *position).map(|(_, reason)| reason)
+}
+
 /// As in "the stop of web on n1".
 fn name_of(state: &ClusterState, action: &Action) -> String {
     let mut name = match action.step().map(|step| step.phase) {

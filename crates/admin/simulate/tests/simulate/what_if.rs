@@ -119,6 +119,82 @@ fn a_lost_remote_node_is_fenced_and_a_lost_guest_is_restarted() {
     assert_eq!(of(&found, "web"), [(Kind::Restart, String::new(), "far".into())]);
 }
 
+const WEB_ON_FAR: &str = r#"<rsc_location id="l1" rsc="web" node="far" score="100"/>"#;
+const GUEST: &str =
+    r#"<meta_attributes id="g"><nvpair id="g-n" name="remote-node" value="far"/></meta_attributes>"#;
+const LOOP: &str = r#"<rsc_order id="o1" first="db" then="web"/><rsc_order id="o2" first="web" then="db"/>"#;
+
+fn is_stalled(found: &Prediction, resource: &str, task: &str) -> bool {
+    let text = format!("{resource} cannot {task} yet: the orderings form a loop that includes");
+    found.changes.iter().any(|change| change.kind == Kind::Stalled && change.to_string().starts_with(&text))
+}
+
+#[test]
+fn actions_in_an_ordering_loop_are_stalled_and_not_done() {
+    let found = ask(cluster(UNFENCED, "", "", LOOP, false), &fails("web")).unwrap();
+    assert!(found.changes.iter().all(|change| change.kind == Kind::Stalled), "{found:?}");
+    assert!(is_stalled(&found, "web", "stop") && is_stalled(&found, "db", "stop"), "{found:?}");
+
+    let found = ask(cluster(UNFENCED, "", "", LOOP, false), &lost(true)).unwrap();
+    assert_eq!(of(&found, "web")[0], (Kind::Stop, "alpha".into(), String::new()));
+    assert!(is_stalled(&found, "web", "start"), "{found:?}");
+}
+
+#[test]
+fn a_stalled_move_is_reported_after_its_constraint_is_gone() {
+    let ban = r#"<rsc_location id="l1" rsc="web" node="alpha" score="-INFINITY"/>"#;
+    let mut trial = Trial::new(cluster(UNFENCED, "", "", LOOP, false), NOW_S, Zone::Fixed(0)).unwrap();
+    trial.move_temporarily(cluster(UNFENCED, "", "", &[LOOP, ban].concat(), false)).unwrap();
+
+    let found = trial.finish(Scenario::default()).unwrap().found;
+    assert!(is_stalled(&found, "web", "stop"), "{found:?}");
+}
+
+#[test]
+fn a_remote_node_with_a_reconnect_interval_is_fenced_once() {
+    let interval = r#"<instance_attributes id="i"><nvpair id="i-r" name="reconnect_interval" value="60"/></instance_attributes>"#;
+    let remote = resource("far", interval).replace("Dummy", "remote");
+    let found = ask(cluster("", "", &[FENCED, &remote].concat(), WEB_ON_FAR, false), &fails("far")).unwrap();
+
+    assert_eq!(found.fenced, ["far"]);
+    assert!(found.is_settled);
+}
+
+#[test]
+fn a_replica_stays_down_after_the_loss_of_its_host() {
+    let bundle = format!(
+        r#"<bundle id="b"><podman image="x" replicas="2"/><network control-port="3121"/>{}</bundle>"#,
+        resource("app", "")
+    );
+    for (options, device) in [("", FENCED), (UNFENCED, "")] {
+        let found = ask(cluster(options, "", &[device, &bundle].concat(), "", false), &lost(true)).unwrap();
+        assert!(found.is_settled, "{found:?}");
+        assert!(matches!(of(&found, "app")[..], [(Kind::Stop, _, _)]), "{found:?}");
+
+        let container = found.changes.iter().find(|change| change.resource.starts_with("b-podman")).unwrap();
+        assert!(container.obstacle.as_ref().unwrap().to_string().contains("replicas-per-host"), "{found:?}");
+    }
+}
+
+#[test]
+fn why_names_the_failed_connection_of_an_unmanaged_guest() {
+    let cib = cluster("", "", &[FENCED, &resource("vm", GUEST)].concat(), WEB_ON_FAR, false);
+    let mut cib = at_rest(cib, NOW_S, Zone::Fixed(0)).unwrap();
+    let meta = cib.root_element().descendants().find(|element| element.attr("id") == Some("g")).unwrap().id();
+    cib.append_with(meta, "nvpair", &[("id", "g-m"), ("name", "is-managed"), ("value", "false")]);
+
+    let mut request = simulate::sim::Request::full(NOW_S, None);
+    let before = simulate::sim::run(&cib, &request).unwrap().decided.unwrap();
+    let host = &simulate::why::explain(&before, "far").unwrap()[0].active_on[0];
+    request.injections.op_inject.push(format!("far_monitor_30000@{host}=1"));
+    let schedule = simulate::sim::run(&cib, &request).unwrap().decided.unwrap();
+
+    for id in ["far", "web"] {
+        let reason = simulate::why::explain(&schedule, id).unwrap()[0].reasons[0].to_string();
+        assert!(reason.starts_with(&format!("the monitor operation of far failed on {host}")), "{reason}");
+    }
+}
+
 #[test]
 fn a_resource_that_may_run_nowhere_else_stops_and_says_why() {
     let ban = r#"<rsc_location id="l1" rsc="web" node="beta" score="-INFINITY"/>"#;

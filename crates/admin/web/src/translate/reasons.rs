@@ -65,7 +65,7 @@ impl Translate for ReasonKind {
             Self::ShutdownLock => "está reservado para el nodo que se apagó (shutdown-lock)".into(),
             Self::NoCapacity => "el nodo no tiene capacidad suficiente (utilization)".into(),
             Self::CloneMaxReached => "ya se ejecutan todas las instancias (clone-max)".into(),
-            Self::NoRoomForInstance => "el nodo no admite otra instancia (clone-node-max)".into(),
+            Self::NoRoomForInstance { option } => format!("el nodo no admite otra instancia ({option})"),
             Self::TicketNotGranted { ticket } => format!("el ticket {ticket} del que depende no está concedido"),
             Self::TicketInStandby { ticket } => format!("el ticket {ticket} del que depende está en standby"),
             Self::TicketLost { ticket } => format!("se perdió el ticket {ticket} del que depende"),
