@@ -42,12 +42,18 @@ pub(super) enum Disregarded {
 }
 
 /// Other operations, such as a notification, must not cause a recovery when they fail.
-const TASKS_WITH_ROLE: [Task; 7] =
-    [Task::Monitor, Task::Start, Task::Stop, Task::Promote, Task::Demote, Task::MigrateTo, Task::MigrateFrom];
+fn concerns_role(task: &Task) -> bool {
+    match task {
+        Task::Start | Task::Stop | Task::Promote | Task::Demote => true,
+        Task::Monitor | Task::MigrateTo | Task::MigrateFrom => true,
+        // A failure that is reported from outside, such as by `crm_resource --fail`.
+        other => other.as_str() == "asyncmon",
+    }
+}
 
 impl<'a> Report<'a> {
     pub fn of(resource: ResourceIdx, node: NodeIdx, record: Record<'a>) -> Result<Report<'a>, Disregarded> {
-        let task = record.task().filter(|task| TASKS_WITH_ROLE.contains(task));
+        let task = record.task().filter(concerns_role);
         let status = record.status_code().and_then(OpStatus::from_code);
         let exit = record.exit().filter(|exit| u8::try_from(exit.0).is_ok());
 

@@ -127,7 +127,9 @@ fn irrelevant_and_damaged_records_cause_no_recovery() {
         let state = &schedule.state;
         state.config.resources.indices().any(|resource| state.resource_state(resource).failed)
     };
-    assert!(has_failure(&schedule(&[node("n1", &[], &[history("a", &[STARTED, CRASHED])])])));
+    for outcome in [CRASHED, ("asyncmon", 0, 0, 1)] {
+        assert!(has_failure(&schedule(&[node("n1", &[], &[history("a", &[STARTED, outcome])])])));
+    }
 
     let cancelled = ("monitor", 10, 1, 1);
     let unknown_status = ("monitor", 10, 12, 1);
