@@ -93,11 +93,8 @@ impl Expiry {
         };
         let shows_state = report.is_probe()
             && matches!(report.exit, OcfExit::OK | OcfExit::NOT_RUNNING | OcfExit::RUNNING_PROMOTED);
-        // A start or promotion without a result is no failure. If it expired, another node could take the same role.
-        let is_in_flight =
-            report.status == OpStatus::Pending && matches!(report.task, Task::Start | Task::Promote);
         Expiry {
-            has_expired: is_obsolete && !shows_state && !is_in_flight,
+            has_expired: is_obsolete && !shows_state,
             clearing,
             cancels_timeout: timing.is_some_and(|timing| timing.counter == Counter::Frozen),
             recheck_s: timing

@@ -40,9 +40,7 @@ fn intended_nodes(state: &ClusterState, placement: &Placement, primitive: Resour
     let table = placement.scores(primitive);
     let is_intended = |&node: &NodeIdx| match state.node(node).connection {
         Some(connection) if state.node(node).replica.is_some() => {
-            table.score(node) >= Some(Score::ZERO)
-                && placement.node(connection).is_some()
-                && !is_confined_without_host(state, placement, node)
+            table.score(node) >= Some(Score::ZERO) && placement.node(connection).is_some()
         }
         _ => {
             placement.is_available(node)
@@ -52,20 +50,6 @@ fn intended_nodes(state: &ClusterState, placement: &Placement, primitive: Resour
         }
     };
     table.nodes().filter(is_intended).collect()
-}
-
-/// Whether a replica has no host, and its bundle must be with another bundle. Pacemaker does not unfence its node, so an
-/// unfencing would disturb a settled cluster.
-fn is_confined_without_host(state: &ClusterState, placement: &Placement, node: NodeIdx) -> bool {
-    let container = state.config.node_launcher(node).filter(|container| placement.node(*container).is_none());
-    let Some(container) = container else { return false };
-
-    let bundle = state.config.top(container);
-    placement.colocations.iter().any(|colocation| {
-        colocation.dependent == bundle
-            && colocation.score == Score::INFINITY
-            && state.resource(colocation.primary).as_bundle().is_some()
-    })
 }
 
 fn is_enabled(state: &ClusterState) -> bool {

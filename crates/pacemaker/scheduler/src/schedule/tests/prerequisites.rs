@@ -88,29 +88,3 @@ fn a_stacked_instance_is_demoted_before_its_partner() {
 fn a_stacked_instance_that_is_promoted_without_its_partner_is_left_alone() {
     assert_eq!(calls(&stacked(["start=0@1", "start=0@1 promote=0@2"])), [""; 0]);
 }
-
-/// Pacemaker lets the pending record expire, and starts the resource on `n2` without a stop.
-#[test]
-fn a_pending_start_does_not_expire() {
-    let mut example = Example::default().primitive("db", "failure-timeout=60").ban("db", "n1").recorded(
-        "db",
-        1,
-        "start=193@1",
-    );
-    example.history[0] =
-        example.history[0].replace("call-id='0' op-status='0'", "call-id='-1' op-status='-1'");
-    assert_sequence(&example.schedule(), &["db_stop_0 n1", "db_start_0 n2"]);
-}
-
-#[test]
-fn a_replica_without_a_host_is_not_unfenced_if_its_bundle_must_be_with_another() {
-    let mut example = Example { options: "fencing-enabled=true", ..Example::default() }.colocate("a", "b");
-    let meta = pairs("meta_attributes", "provides=unfencing");
-    example.resources += &format!("<primitive id='f' class='stonith' type='fence_scsi'>{meta}</primitive>");
-    example.resources += &bundle("a", 3, "", "web");
-    example.resources += &bundle("b", 2, "", "db");
-    let schedule = example.schedule();
-
-    assert!(has(&schedule, "stonith 'on' a-0"));
-    assert!(!has(&schedule, "stonith 'on' a-2"));
-}
