@@ -15,7 +15,7 @@ use crate::{ClusterState, ResourceIdx, Role};
 /// The most primaries that count for the order of placement. The limit keeps a long chain linear.
 const RANKED_PRIMARIES_MAX: usize = 64;
 
-/// All units, each after those that it depends on. The two sequences differ only if colocations form a loop.
+/// All units, each after those that it depends on. The two sequences differ only if constraints form a loop.
 pub(super) struct Agenda {
     /// In a loop, the unit with the highest precedence has all its primaries before it.
     pub by_precedence: Vec<Unit>,
@@ -39,10 +39,19 @@ impl Agenda {
             );
         }
 
+        let required = |unit| {
+            let mut all = predecessors(board, unit, Colocation::is_mandatory);
+            all.extend(needed_promotions(board, unit));
+            all
+        };
         let mandatory = |unit| match unit {
             // An unmanaged primitive cannot follow its primaries, so a loop has to begin with it.
             Unit::Single(primitive) if !state.is_controlled(primitive) => Vec::new(),
-            _ => predecessors(board, unit, Colocation::is_mandatory),
+            _ => {
+                let mut all = predecessors(board, unit, Colocation::is_mandatory);
+                all.extend(awaited_promotions(board, unit, required));
+                all
+            }
         };
         let positions = positions_in(state, &sorted_after(state, units.clone(), mandatory));
         let without_loops = |unit: Unit| {
@@ -56,7 +65,7 @@ impl Agenda {
         let units = sorted_after(state, units, |unit| {
             reached.push(unit);
             let mut all = predecessors(board, unit, |_| true);
-            all.extend(awaited_promotions(board, unit));
+            all.extend(awaited_promotions(board, unit, |other| predecessors(board, other, |_| true)));
             all
         });
 
@@ -133,15 +142,18 @@ fn predecessors(board: &Board<'_>, unit: Unit, is_followed: fn(&Colocation) -> b
     units
 }
 
-/// The promoted roles after which a unit is ordered. One that follows the unit through colocations is left out, because it would be
-/// decided without its primaries, and could move away from them.
-fn awaited_promotions(board: &Board<'_>, unit: Unit) -> Vec<Unit> {
-    let state = board.state;
-    let follows = |promotion: Unit| {
-        sorted_after(state, vec![promotion], |other| predecessors(board, other, |_| true)).contains(&unit)
-    };
-    let needed = board.relations.of(unit).prerequisites.iter().map(|needed| needed.unit(state));
-    needed.filter(|other| matches!(other, Unit::Promoted(_)) && !follows(*other)).collect()
+/// The promoted roles after which a unit is ordered.
+fn needed_promotions(board: &Board<'_>, unit: Unit) -> Vec<Unit> {
+    let needed = board.relations.of(unit).prerequisites.iter().map(|needed| needed.unit(board.state));
+    needed.filter(|other| matches!(other, Unit::Promoted(_))).collect()
+}
+
+/// The needed promotions that are decided before a unit. One that follows the unit through `followed` is left out, because it would
+/// be decided without its primaries, and could move away from them.
+fn awaited_promotions(board: &Board<'_>, unit: Unit, followed: impl Fn(Unit) -> Vec<Unit>) -> Vec<Unit> {
+    let mut promotions = needed_promotions(board, unit);
+    promotions.retain(|promotion| !sorted_after(board.state, vec![*promotion], &followed).contains(&unit));
+    promotions
 }
 
 /// A bundle is costly to move or demote, so it does not wait for an optional primary that is also its dependent.

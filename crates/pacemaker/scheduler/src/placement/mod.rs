@@ -136,11 +136,14 @@ pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
     let agenda = Agenda::new(&board);
     board.turns = agenda.turns;
 
-    // In a loop, precedence decides which colocation is passed over, unless that defeats a mandatory one.
+    // In a loop, precedence decides which colocation is passed over, unless that defeats a mandatory constraint.
     if agenda.by_precedence != agenda.mandatory_first {
         let mut attempt = board.clone();
         attempt.decide(&agenda.by_precedence);
-        if agenda.by_precedence.iter().all(|unit| primaries::are_obeyed(&attempt, *unit)) {
+        let is_sound = |unit: &Unit| {
+            primaries::are_obeyed(&attempt, *unit) && primaries::has_needed_promotions(&attempt, *unit)
+        };
+        if agenda.by_precedence.iter().all(is_sound) {
             return attempt.placement;
         }
     }

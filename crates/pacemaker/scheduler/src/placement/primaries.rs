@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use base::Score;
 
-use super::units::{Demand, Prerequisite, Unit};
+use super::units::{Demand, Link, Prerequisite, Unit};
 use super::{Board, Placement, ScoreReason, ScoreTable};
 use crate::constraints::{Colocation, ColocationIdx};
 use crate::node_map::{NodeMask, Scores};
@@ -31,7 +31,12 @@ impl Placement {
             let member = *if needs_all && *instance == subject { members.last() } else { members.first() }?;
             // A dependent can use another instance instead of one of which any member has been given up.
             let is_abandoned = members.iter().any(|member| state.resource_state(*member).is_abandoned());
-            if needs_all && *instance != subject && is_abandoned {
+            // A blocked group that is promoted keeps the promotion, so its dependents would have nowhere to go.
+            let is_stuck =
+                |member: &ResourceIdx| !state.is_controlled(*member) && state.role(*member) == Role::Promoted;
+            let keeps_promotion =
+                role == Some(Role::Promoted) && members.len() > 1 && members.iter().any(is_stuck);
+            if needs_all && *instance != subject && is_abandoned && !keeps_promotion {
                 return None;
             }
             let site = self.site(state, member)?;
@@ -132,12 +137,8 @@ pub(super) fn anchors(board: &Board<'_>, unit: Unit) -> Vec<Anchor> {
             continue;
         }
 
-        let mut nodes = partner_sites(board, needed);
-        for site in exempt_sites(board, unit, needed) {
-            nodes.set(site, true);
-        }
         anchors.push(Anchor {
-            nodes,
+            nodes: permitted_sites(board, unit, needed),
             score: Score::INFINITY,
             reason: ScoreReason::Prerequisite(needed.first),
             subject: unit.resource(),
@@ -145,6 +146,15 @@ pub(super) fn anchors(board: &Board<'_>, unit: Unit) -> Vec<Anchor> {
         });
     }
     anchors
+}
+
+/// The sites on which an interleaved prerequisite lets a unit have its role.
+fn permitted_sites(board: &Board<'_>, unit: Unit, needed: &Prerequisite) -> NodeMask {
+    let mut sites = partner_sites(board, needed);
+    for site in exempt_sites(board, unit, needed) {
+        sites.set(site, true);
+    }
+    sites
 }
 
 /// The sites on which an interleaved prerequisite is met. Planning takes the role from an instance on any other site, so a
@@ -176,16 +186,15 @@ fn partner_sites(board: &Board<'_>, needed: &Prerequisite) -> NodeMask {
 /// The sites on which a healthy instance has the role of a unit already, and keeps it without the prerequisite.
 fn exempt_sites(board: &Board<'_>, unit: Unit, needed: &Prerequisite) -> Vec<NodeIdx> {
     let state = board.state;
-    let leaders = |collective| {
-        state.config.instances(collective).iter().map(|instance| state.config.members(instance)[0])
-    };
 
     let Unit::Promoted(collective) = unit else {
         if needed.is_lasting {
             return Vec::new();
         }
-        let running = leaders(unit.resource()).map(|leader| state.resource_state(leader));
-        return running.filter(|own| !own.needs_stop).flat_map(|own| own.active_on.iter().copied()).collect();
+        let instances = state.config.instances(unit.resource()).iter();
+        let running = instances.filter(|instance| !needs_new_start(state, **instance));
+        let leaders = running.map(|instance| state.resource_state(state.config.members(instance)[0]));
+        return leaders.flat_map(|own| own.active_on.iter().copied()).collect();
     };
 
     let stays_promoted = |leader: &ResourceIdx| {
@@ -199,8 +208,22 @@ fn exempt_sites(board: &Board<'_>, unit: Unit, needed: &Prerequisite) -> Vec<Nod
         !needed.is_lasting
             || (needed.demand == Demand::Promoted && !state.is_promoted_beside(*leader, partner))
     };
-    let promoted = leaders(state.config.service(collective)).filter(stays_promoted).filter(is_exempt);
+    let instances = state.config.instances(state.config.service(collective)).iter();
+    let leaders = instances.map(|instance| state.config.members(instance)[0]);
+    let promoted = leaders.filter(stays_promoted).filter(is_exempt);
     promoted.filter_map(|leader| board.placement.site(state, leader)).collect()
+}
+
+/// Whether an instance, or any member of it, has to stop and start again. A later member that is disabled or unmanaged is no
+/// reason to give up the members before it.
+fn needs_new_start(state: &ClusterState, instance: ResourceIdx) -> bool {
+    let members = state.config.members(&instance);
+    let restarts = |member: &ResourceIdx| {
+        state.resource_state(*member).needs_stop
+            && state.is_controlled(*member)
+            && state.role_limit(*member) != Role::Stopped
+    };
+    state.resource_state(members[0]).needs_stop || members.iter().any(restarts)
 }
 
 /// Whether a decided unit is only where its mandatory colocations allow it.
@@ -211,6 +234,53 @@ pub(super) fn are_obeyed(board: &Board<'_>, unit: Unit) -> bool {
     links.filter_map(|link| Anchor::of(board, link.colocation)).filter(Anchor::is_mandatory).all(|anchor| {
         own.iter().all(|(_, site)| anchor.nodes.get(*site) == (anchor.score == Score::INFINITY))
     })
+}
+
+/// Whether a decided unit is beside the promotions after which it is ordered, itself or through the instances that it needs.
+/// Planning would stop or demote it anywhere else.
+pub(super) fn has_needed_promotions(board: &Board<'_>, unit: Unit) -> bool {
+    let state = board.state;
+    let role = matches!(unit, Unit::Promoted(_)).then_some(Role::Promoted);
+    let own = board.placement.providers(state, unit.resource(), role, false);
+    let mut sites = NodeMask::of(own.iter().map(|(_, site)| *site));
+    let placed = sites.count();
+
+    for support in with_local_instances(board, unit) {
+        let prerequisites = board.relations.of(support).prerequisites.iter();
+        for needed in prerequisites.filter(|needed| needed.demand == Demand::Promoted) {
+            sites = sites.and(&permitted_sites(board, support, needed));
+        }
+    }
+
+    match unit {
+        // A clone normally has more instances than its prerequisite has promotions.
+        Unit::Instances(_) => placed == 0 || sites.count() > 0,
+        _ => sites.count() == placed,
+    }
+}
+
+/// A unit, and the clones and bundles of which it needs an instance on its own node, directly or through one another.
+fn with_local_instances(board: &Board<'_>, unit: Unit) -> Vec<Unit> {
+    let is_binding = |link: &&Link| {
+        let colocation = &board.placement.colocations[link.colocation];
+        colocation.score == Score::INFINITY && colocation.is_by_node()
+    };
+
+    let mut found = vec![unit];
+    let mut unvisited = vec![unit];
+    while let Some(next) = unvisited.pop() {
+        let neighbours = board.relations.of(next);
+        let primaries = neighbours.primaries.iter().filter(is_binding).map(|link| link.other);
+        let prerequisites = neighbours.prerequisites.iter().map(|needed| needed.unit(board.state));
+        let basis = matches!(next, Unit::Promoted(_)).then_some(Unit::Instances(next.resource()));
+        for other in primaries.chain(prerequisites).chain(basis) {
+            if matches!(other, Unit::Instances(_)) && !found.contains(&other) {
+                found.push(other);
+                unvisited.push(other);
+            }
+        }
+    }
+    found
 }
 
 /// Ranks the instances of the clones that a primitive must run with, so that load alone does not move it between them.

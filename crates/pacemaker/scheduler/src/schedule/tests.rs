@@ -10,6 +10,8 @@ mod planning;
 
 mod placing;
 
+mod dependents;
+
 mod interleaving;
 
 mod safeguards;

@@ -19,7 +19,7 @@ impl Example {
     }
 
     /// Adds a clone that is promoted on `n1`, and has these promotion scores.
-    fn with_promotable(mut self, id: &str, scores: [u32; 2]) -> Example {
+    pub(super) fn with_promotable(mut self, id: &str, scores: [u32; 2]) -> Example {
         for (node, score) in ["n1", "n2"].into_iter().zip(scores) {
             self.constraints += &format!(
                 "<rsc_location id='l' rsc='{id}-clone' role='Promoted' node='{node}' score='{score}'/>"
@@ -28,13 +28,13 @@ impl Example {
         self.cloned(id, PROMOTABLE).recorded(id, 1, "start=0@1 promote=0@2").started(id, 2, 0)
     }
 
-    fn order_with(mut self, first: &str, then: &str, attributes: &str) -> Example {
+    pub(super) fn order_with(mut self, first: &str, then: &str, attributes: &str) -> Example {
         self.constraints += &format!("<rsc_order id='o' first='{first}' then='{then}' {attributes}/>");
         self
     }
 
     /// Adds an address that runs on a node, and must be with the clone of `web`.
-    fn with_address(self, node: usize) -> Example {
+    pub(super) fn with_address(self, node: usize) -> Example {
         self.primitive("vip", "").colocate("vip", "web-clone").started("vip", node, 0)
     }
 }
