@@ -138,6 +138,13 @@ pub(super) fn has_unmanaged_connection(state: &ClusterState, node: NodeIdx) -> b
     !own.managed && own.blocked.is_none() && is_open && state.config.node_launcher(node).is_none_or(is_held)
 }
 
+/// Whether a primary has a member that is blocked after a failure. Of a cloned group, only the instance of the provider counts.
+fn has_blocked_member(state: &ClusterState, primary: ResourceIdx, provider: ResourceIdx) -> bool {
+    let instance = state.resource(provider).parent.filter(|_| state.resource(primary).as_clone().is_some());
+    let group = instance.unwrap_or(primary);
+    state.config.members(&group).iter().any(|member| state.resource_state(*member).is_abandoned())
+}
+
 /// The resource that performs a step. A bundle starts and stops with its containers, and changes its role with its primitive.
 fn performer(state: &ClusterState, step: Step) -> Option<ResourceIdx> {
     match step.phase {
@@ -244,7 +251,6 @@ impl<'a> Collector<'a, '_> {
         let providers: FastMap<_, _> =
             providers.into_iter().map(|(provider, site)| (site, provider)).collect();
         let members = state.config.members(&colocation.primary);
-        let has_blocked_member = members.iter().any(|member| state.resource_state(*member).is_abandoned());
         let before_blocked = match *members {
             [.., previous, last] if state.resource_state(last).is_abandoned() => Some(previous),
             _ => None,
@@ -258,8 +264,8 @@ impl<'a> Collector<'a, '_> {
                 // A blocked primitive still occupies its node, which is all that a colocation asks for.
                 (true, Some(_)) if state.resource_state(colocation.primary).blocked.is_some() => continue,
                 // A group with a blocked member stays too, so a dependent that runs beside it is not interrupted.
-                (true, Some(_))
-                    if has_blocked_member
+                (true, Some(provider))
+                    if has_blocked_member(state, colocation.primary, *provider)
                         && state.role(primitive) == self.placement.role(primitive)
                         && state.resource_state(primitive).active_on.contains(&site) =>
                 {

@@ -26,18 +26,20 @@ impl Example {
 
 /// Pacemaker 3.0 leaves it running too.
 #[test]
-fn a_dependent_stays_with_a_promoted_group_whose_later_member_is_blocked() {
-    let mut example = Example::default()
-        .with_web_group("promotable", "<op id='op' name='promote' interval='0' on-fail='block'/>")
-        .recorded("a", 1, "start=0@1 promote=0@2")
-        .recorded("b", 1, "start=0@1 promote=1@2")
-        .started("a", 2, 0)
-        .started("b", 2, 0)
-        .primitive("vip", "")
-        .started("vip", 1, 0)
-        .with_colocation_of("rsc='vip' with-rsc='web-clone' with-rsc-role='Promoted' score='INFINITY'");
-    example.constraints += "<rsc_location id='l' rsc='web-clone' role='Promoted' node='n1' score='10'/>";
-    assert_eq!(calls(&example.schedule()), [""; 0]);
+fn a_dependent_stays_with_a_promoted_group_that_has_a_blocked_member() {
+    for (healthy, blocked, expected) in [("a", "b", &[][..]), ("b", "a", &["demote b n1", "stop b n1"])] {
+        let mut example = Example::default()
+            .with_web_group("promotable", "<op id='op' name='promote' interval='0' on-fail='block'/>")
+            .recorded(healthy, 1, "start=0@1 promote=0@2")
+            .recorded(blocked, 1, "start=0@1 promote=1@2")
+            .started("a", 2, 0)
+            .started("b", 2, 0)
+            .primitive("vip", "")
+            .started("vip", 1, 0)
+            .with_colocation_of("rsc='vip' with-rsc='web-clone' with-rsc-role='Promoted' score='INFINITY'");
+        example.constraints += "<rsc_location id='l' rsc='web-clone' role='Promoted' node='n1' score='10'/>";
+        assert_eq!(calls(&example.schedule()), expected, "{blocked}");
+    }
 }
 
 #[test]
