@@ -97,7 +97,7 @@ pub(super) fn solve(
         }
 
         if !outline.postponed.is_empty() {
-            let delays = goals::shortfalls(state, placement, needs, &outline.postponed);
+            let delays = goals::shortfalls(state, placement, needs, &BTreeSet::new(), &outline.postponed);
             add_suspensions(state, rules, needs, shortfalls, &delays);
         }
 

@@ -1,8 +1,10 @@
 //! Finds the targets that are out of reach. A resource must not keep or take a role without its prerequisites.
 
+use std::collections::BTreeSet;
+
 use super::needs::{Bond, Need, has_unmanaged_connection};
 use super::obstacles::{add_collective, add_need};
-use super::{Obstacle, Phase, Solution, Step};
+use super::{Cause, Obstacle, Phase, Solution, Step};
 use crate::config::QuorumPolicy;
 use crate::ids::IndexVec;
 use crate::observed::FenceReason;
@@ -10,10 +12,12 @@ use crate::placement::{Placement, Target};
 use crate::{ClusterState, ResourceIdx, Role};
 
 /// The starts and promotions whose roles the resources will not have, if the `given` steps do not happen either.
+/// An asymmetrical ordering counts only for the steps that are `due`.
 pub(super) fn shortfalls(
     state: &ClusterState,
     placement: &Placement,
     needs: &[Need<'_>],
+    due: &BTreeSet<Step>,
     given: &[(Step, Obstacle)],
 ) -> Solution<Obstacle> {
     Solution::of(state, |rules| {
@@ -44,7 +48,7 @@ pub(super) fn shortfalls(
             }
         }
 
-        for need in needs.iter().filter(|need| need.bond != Bond::Initial) {
+        for need in needs.iter().filter(|need| need.bond != Bond::Initial || due.contains(&need.dependent)) {
             if need.dependent.phase.raises_role()
                 && need.prerequisite.phase.raises_role()
                 && (need.bond == Bond::Lasting || state.is_controlled(need.dependent.resource))
@@ -53,6 +57,29 @@ pub(super) fn shortfalls(
             }
         }
     })
+}
+
+/// The needed starts and promotions that are subject to an asymmetrical ordering, if one of them lacks its prerequisite but
+/// still counts as within reach. Its dependents would otherwise keep running without it.
+pub(super) fn overlooked(
+    needs: &[Need<'_>],
+    shortfalls: &Solution<Obstacle>,
+    causes: &Solution<Cause>,
+) -> Vec<Step> {
+    let is_open = |need: &&Need<'_>| {
+        need.bond == Bond::Initial
+            && need.dependent.phase.raises_role()
+            && need.prerequisite.phase.raises_role()
+            && causes.has(need.dependent)
+            && !shortfalls.has(need.dependent)
+    };
+    let is_unmet = |need: &Need<'_>| {
+        let (steps, count) = need.alternatives();
+        steps.into_iter().filter(|step| shortfalls.has(*step)).count() >= count
+    };
+
+    let open = needs.iter().filter(is_open);
+    if open.clone().any(is_unmet) { open.map(|need| need.dependent).collect() } else { Vec::new() }
 }
 
 /// Nothing may build on a resource that is blocked, has failed on a node in maintenance, or is unmanaged and has lost its node.

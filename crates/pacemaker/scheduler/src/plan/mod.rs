@@ -1,10 +1,12 @@
 //! The planning stage: what happens to each primitive and node on the way from the state to the placement.
 //!
-//! Three questions are answered in turn, each by the least solution of the [`Need`](needs::Need)s. No answer is revised.
+//! Three questions are answered in turn, each by the least solution of the [`Need`](needs::Need)s.
 //!
 //! 1. Which targets are out of reach, because a prerequisite will be missing (`goals`)?
 //! 2. Which phases must each primitive go through (`causes`)?
 //! 3. Which of those cannot happen yet (`obstacles`)?
+//!
+//! The first two are repeated if an asymmetrical ordering prevents a step that turns out to be needed.
 
 mod access;
 mod causes;
@@ -16,6 +18,8 @@ mod needs;
 mod obstacles;
 mod probes;
 pub(crate) mod unfencing;
+
+use std::collections::BTreeSet;
 
 use base::Score;
 use cib_model::fast_hash::FastMap;
@@ -143,8 +147,31 @@ pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placeme
     let orderings = needs::all_orderings(state, constraints, placement, &mut messages);
     let needs = needs::collect(state, placement, &orderings);
 
-    let shortfalls = goals::shortfalls(state, placement, &needs, &[]);
-    let goals = goals::remaining(state, placement, &shortfalls);
+    let mut due = BTreeSet::new();
+    loop {
+        let shortfalls = goals::shortfalls(state, placement, &needs, &due, &[]);
+        let outline = outline(state, constraints, placement, &shortfalls, &mut recheck);
+        let (causes, migrations) = causes::solve(state, placement, &outline, &orderings, &needs, &shortfalls);
+
+        // The set only grows, so the loop ends.
+        let known = due.len();
+        due.extend(goals::overlooked(&needs, &shortfalls, &causes));
+        if due.len() == known {
+            let obstacles =
+                obstacles::solve(state, placement, &outline, &needs, &shortfalls, &causes, &migrations);
+            return Plan { outline, orderings, causes, obstacles, migrations, messages, recheck };
+        }
+    }
+}
+
+fn outline(
+    state: &ClusterState,
+    constraints: &Constraints,
+    placement: &Placement,
+    shortfalls: &Solution<Obstacle>,
+    recheck: &mut Recheck,
+) -> Outline {
+    let goals = goals::remaining(state, placement, shortfalls);
     let mut probes = probes::wanted(state, constraints, placement);
     let access = access::of_all(state, placement, &goals, &probes);
     probes.retain(|(_, node)| access[*node].is_usable() || access[*node] == Access::Joining);
@@ -152,15 +179,11 @@ pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placeme
         .config
         .resources
         .indices()
-        .map(|resource| causes::drift(state, placement, resource, &mut recheck))
+        .map(|resource| causes::drift(state, placement, resource, recheck))
         .collect();
-    let unfencing = unfencing::due(state, placement, &access, &probes, &drift, &mut recheck);
+    let unfencing = unfencing::due(state, placement, &access, &probes, &drift, recheck);
     let postponed = probes::postponed_starts(state, &probes, &access);
-    let outline = Outline { goals, access, probes, postponed, unfencing, drift };
-
-    let (causes, migrations) = causes::solve(state, placement, &outline, &orderings, &needs, &shortfalls);
-    let obstacles = obstacles::solve(state, placement, &outline, &needs, &shortfalls, &causes, &migrations);
-    Plan { outline, orderings, causes, obstacles, migrations, messages, recheck }
+    Outline { goals, access, probes, postponed, unfencing, drift }
 }
 
 /// Whether `stop-all-resources` or a colocation leaves no node to the whole collective of a primitive.

@@ -4,6 +4,8 @@ mod interruptions;
 
 mod loops;
 
+mod asymmetry;
+
 mod prerequisites;
 
 mod planning;
