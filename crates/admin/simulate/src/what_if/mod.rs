@@ -149,7 +149,7 @@ fn predict_after(
             && scenario.lost.iter().any(|lost| node_named(&cluster, lost).is_ok_and(|node| node == name))
     };
     places_after.values_mut().for_each(|on| on.retain(|node, _| !is_lost(node)));
-    stop_without_quorum(&decision, &mut places_after);
+    stop_without_quorum(&cluster, &decision, &mut places_after);
     let mut found =
         Prediction { fenced: played.fenced, changes: Vec::new(), is_settled: played.is_settled, away };
     let resources: BTreeSet<&String> = places_before.keys().chain(places_after.keys()).collect();
@@ -178,16 +178,21 @@ fn predict_after(
 }
 
 /// A partition without quorum stops its resources by itself, even where the transition would wait for a lost node.
-fn stop_without_quorum(schedule: &Schedule, places: &mut Places) {
+/// It cannot stop those on a node that was offline `before` the events.
+fn stop_without_quorum(before: &ClusterState, schedule: &Schedule, places: &mut Places) {
     let (state, options) = (&schedule.state, &schedule.state.config.options);
     if options.has_quorum || matches!(options.no_quorum_policy, QuorumPolicy::Freeze | QuorumPolicy::Ignore) {
         return;
     }
+
+    let was_offline =
+        |name: &str| before.config.node_named(name).is_some_and(|node| !before.node_state(node).online);
     for (index, resource) in state.config.resources.enumerate() {
         let stops = schedule.state.is_controlled(index) && target_node(schedule, index).is_none();
         if let Some(on) = places.get_mut(resource.configured_id().as_str()).filter(|_| stops) {
             on.retain(|name, _| {
-                state.resource_state(index).active_on.iter().all(|node| state.node_name(*node) != name)
+                was_offline(name)
+                    || state.resource_state(index).active_on.iter().all(|node| state.node_name(*node) != name)
             });
         }
     }

@@ -286,3 +286,12 @@ fn resources_of_a_lost_node_are_not_recovered_without_quorum() {
     assert_eq!((web.kind, web.from.as_slice(), web.to.len()), (Kind::Stop, &["alpha".to_string()][..], 0));
     assert!(web.obstacle.as_ref().is_some_and(|reason| reason.to_string().contains("no quorum")), "{web:?}");
 }
+
+#[test]
+fn a_partition_without_quorum_changes_nothing_on_a_node_that_is_already_lost() {
+    let text = cluster("", "", FENCED, "", true).to_text();
+    let text = text.replace(r#"have-quorum="1""#, r#"have-quorum="0""#);
+    let text = text.replacen(r#"in_ccm="true" crmd="online""#, r#"in_ccm="false" crmd="offline""#, 1);
+    let found = ask(Document::parse(&text).unwrap(), &Scenario::default()).unwrap();
+    assert_eq!(found.changes, []);
+}
