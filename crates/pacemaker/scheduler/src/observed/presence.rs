@@ -228,7 +228,7 @@ impl Reading {
                     }
                     continue;
                 }
-                Err(Disregarded::Damaged(attribute)) => {
+                Err(Disregarded::Damaged { attribute }) => {
                     let id = record.id().unwrap_or_default();
                     let text = format!("Ignoring resource history entry {id} with invalid {attribute}");
                     state.observed.messages.error(text);

@@ -37,8 +37,8 @@ pub(super) enum Severity {
 pub(super) enum Disregarded {
     /// Its operation neither changes nor checks the role, or was cancelled.
     Irrelevant,
-    /// The attribute of this name has no value that an executor can report.
-    Damaged(&'static str),
+    /// This attribute has no value that an executor can report.
+    Damaged { attribute: &'static str },
 }
 
 /// Other operations, such as a notification, must not cause a recovery when they fail.
@@ -70,8 +70,8 @@ impl<'a> Report<'a> {
                 is_degraded: exit.effective() != exit,
                 expected: record.expected_exit(),
             }),
-            (_, None, _) => Err(Disregarded::Damaged("op-status")),
-            (_, _, None) => Err(Disregarded::Damaged("rc-code")),
+            (_, None, _) => Err(Disregarded::Damaged { attribute: "op-status" }),
+            (_, _, None) => Err(Disregarded::Damaged { attribute: "rc-code" }),
         }
     }
 
