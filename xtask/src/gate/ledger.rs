@@ -13,6 +13,8 @@ const PASSED: &str = "passed";
 
 pub struct Part {
     pub name: String,
+    /// Parts with the same lock share directories, so only one gate at a time may run them.
+    pub lock: String,
     pub limit: Duration,
     /// Runs in the workspace's directory.
     pub command: Command,
@@ -109,7 +111,7 @@ mod tests {
         command
             .env("PLACE", &ledger.directory)
             .args(["-ec", &format!(r#"cd "${{PLACE:?}}"; echo {name} >>ran; {script}"#)]);
-        Part { name: name.into(), limit: Duration::from_secs(600), command }
+        Part { name: name.into(), lock: name.into(), limit: Duration::from_secs(600), command }
     }
 
     #[test]

@@ -68,15 +68,15 @@ fn select<'a>(parts: &'a [Part], selection: &[&str]) -> Result<Vec<&'a Part>, St
         .collect())
 }
 
-/// Keeps other gates out of the groups of these parts, because the parts of a group share caches and directories.
-fn lock_groups(parts: &[&Part], directory: &Path) -> Result<Vec<File>, String> {
-    let groups: BTreeSet<&str> = parts.iter().filter_map(|part| part.name.split('/').next()).collect();
+/// Keeps other gates from running these parts, or any that share their directories.
+fn lock_parts(parts: &[&Part], directory: &Path) -> Result<Vec<File>, String> {
+    let names: BTreeSet<&str> = parts.iter().map(|part| part.lock.as_str()).collect();
     let mut locks = Vec::new();
-    for group in groups {
-        let lock = std::fs::create_dir_all(directory).and_then(|()| File::create(directory.join(group)));
+    for name in names {
+        let file = directory.join(name.replace('/', "-"));
+        let lock = std::fs::create_dir_all(directory).and_then(|()| File::create(file));
         let lock = lock.map_err(|error| format!("{}: {error}", directory.display()))?;
-        lock.try_lock()
-            .map_err(|_| format!("another gate is running '{group}'; --list shows its results"))?;
+        lock.try_lock().map_err(|_| format!("another gate is running '{name}'; --list shows its results"))?;
         locks.push(lock);
     }
     Ok(locks)
@@ -112,7 +112,7 @@ pub fn gate(words: &[&str]) -> Result<(), String> {
 
     let ledger = Ledger::new(artifact.directory.join("results"));
     if !options.only_lists {
-        let _locks = lock_groups(&selected, &target().join("gate/locks"))?;
+        let _locks = lock_parts(&selected, &target().join("gate/locks"))?;
         artifact.unpack()?;
         let commit = stdout("git", &["describe", "--always", "--dirty"]).unwrap_or_default();
         let parts = parts::all(&artifact.directory)?;
@@ -145,14 +145,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_gates_can_run_only_different_groups() {
+    fn two_gates_can_run_only_parts_that_share_nothing() {
         let directory = std::env::temp_dir().join(format!("relevo-gate-locks-{}", std::process::id()));
         let parts = parts::all(&root()).unwrap();
-        let lock = |selection: &[&str]| lock_groups(&select(&parts, selection).unwrap(), &directory);
+        let lock = |selection: &[&str]| lock_parts(&select(&parts, selection).unwrap(), &directory);
 
-        let _first = lock(&["vm/sbd-disk"]).unwrap();
-        assert!(lock(&["soak", "twin"]).is_ok());
-        assert!(lock(&["vm/drbd"]).unwrap_err().contains("'vm'"));
+        let _first = lock(&["vm/sbd-disk", "packages/trixie/apt", "source/ci"]).unwrap();
+        assert!(lock(&["soak", "twin", "vm/nfs", "packages/bookworm", "source/search"]).is_ok());
+        assert!(lock(&["vm/sbd-disk"]).unwrap_err().contains("'vm/sbd-disk'"));
+        assert!(lock(&["packages/trixie/vip"]).unwrap_err().contains("'packages/trixie'"));
+        assert!(lock(&["source/knet"]).unwrap_err().contains("'source'"));
         std::fs::remove_dir_all(directory).unwrap();
     }
 

@@ -17,20 +17,31 @@ type Task = (&'static str, u64, &'static str);
 const OF_PROGRAM: &[Task] =
     &[("labs/upgrade", 40, "labs relevo/upgrade"), ("labs/remote", 90, "labs relevo/remote_suite")];
 
-const OF_SOURCE: &[Task] = &[
+const OF_SOURCE_WITH_LABS: &[Task] = &[
     ("source/ci", 90, "test --ci"),
     ("source/knet", 40, "labs corosync/knet"),
     ("source/hostile", 40, "labs corosync/hostile"),
+    ("source/starve", 20, "starve --seconds 20"),
+];
+
+const OF_SOURCE_WITHOUT_LABS: &[Task] = &[
     ("source/seeds", 60, "sim --seeds 5000"),
     ("source/search", 120, "sim search full"),
     ("source/histories", 30, "sim histories 0 12"),
     ("source/fuzz", 60, "fuzz --seconds 10"),
-    ("source/starve", 20, "starve --seconds 20"),
 ];
 
 /// The limits only end a part that hangs. They allow for the builds and downloads that the first part of a group needs.
 fn part(name: String, limit_minutes: u64, command: Command) -> Part {
-    Part { name, limit: Duration::from_secs(60 * limit_minutes), command }
+    Part { lock: name.clone(), name, limit: Duration::from_secs(60 * limit_minutes), command }
+}
+
+/// Makes a part share the lock of its innermost group.
+fn with_group_lock(mut part: Part) -> Part {
+    if let Some((group, _)) = part.name.rsplit_once('/') {
+        part.lock = group.into();
+    }
+    part
 }
 
 fn task(&(name, limit_minutes, arguments): &Task) -> Part {
@@ -62,13 +73,13 @@ pub fn all(artifact: &Path) -> Result<Vec<Part>, String> {
         for name in checks.split_whitespace() {
             let mut check = Command::new("packaging/check");
             check.env("SUITE", suite).arg(name).arg(&repository).arg(target());
-            parts.push(part(format!("packages/{suite}/{name}"), 45, check));
+            parts.push(with_group_lock(part(format!("packages/{suite}/{name}"), 45, check)));
         }
     }
 
     for mut part in OF_PROGRAM.iter().map(task) {
         part.command.env("RELEVO_PROGRAM", &program);
-        parts.push(part);
+        parts.push(with_group_lock(part));
     }
     let mut booth = Command::new("python3");
     booth.args(["-B", "-u", "tests/booth/run.py"]).arg(&program).arg(target().join("booth"));
@@ -94,12 +105,13 @@ pub fn all(artifact: &Path) -> Result<Vec<Part>, String> {
         parts.push(part(format!("vm/{name}"), 90, runner));
     }
 
-    parts.extend(OF_SOURCE.iter().map(task));
+    parts.extend(OF_SOURCE_WITH_LABS.iter().map(task).map(with_group_lock));
+    parts.extend(OF_SOURCE_WITHOUT_LABS.iter().map(task));
 
     for name in ["unit", "failover"] {
         let mut runner = Command::new("tests/arm64/run.sh");
         runner.arg(name);
-        parts.push(part(format!("source/arm64/{name}"), 120, runner));
+        parts.push(with_group_lock(part(format!("source/arm64/{name}"), 120, runner)));
     }
     Ok(parts)
 }
