@@ -84,6 +84,7 @@ pub struct Stored {
 pub struct Update {
     /// The sender's clock.
     now_ms: i64,
+    /// Whether the sender is the keeper, or expects to be.
     is_keeper: bool,
     /// The digests of all the sender's rows. They ask for the rows that differ.
     digests: Option<BTreeSet<String>>,
@@ -112,9 +113,15 @@ struct Roles {
 }
 
 impl Roles {
-    fn keeper(&self, now_ms: u64) -> Option<&String> {
+    /// The keeper, or the node that will be if the DC stays silent.
+    fn expected_keeper(&self) -> Option<&String> {
         let dc = self.partition.dc.as_ref()?;
-        self.peers.get(dc).or(self.peers.first().filter(|_| now_ms >= self.joined_ms + SILENT_DC_MS))
+        self.peers.get(dc).or(self.peers.first())
+    }
+
+    fn keeper(&self, now_ms: u64) -> Option<&String> {
+        let has_waited = now_ms >= self.joined_ms + SILENT_DC_MS;
+        self.expected_keeper().filter(|node| has_waited || self.partition.dc.as_ref() == Some(node))
     }
 
     fn has_earlier_dc(&self) -> bool {
@@ -218,6 +225,12 @@ impl Incidents {
     #[must_use]
     pub fn is_keeper(&self) -> bool {
         self.roles.keeper(self.now.monotonic_ms) == Some(&self.node)
+    }
+
+    /// The others merge their tables with this node's. They must do so before it begins to keep the table, or it would not
+    /// know the incidents that were opened in its absence.
+    fn is_expected_keeper(&self) -> bool {
+        self.roles.expected_keeper() == Some(&self.node)
     }
 
     /// Whether the DC derives incidents from the event log and sends them, so that this node must convert them.
@@ -352,7 +365,7 @@ impl Incidents {
                 Keeper::continuing(Outages::restore(checkpoint, behind_ms.unwrap_or(0), now.wall_ms));
         }
 
-        if let Some(digests) = update.digests.filter(|_| update.is_keeper || self.is_keeper()) {
+        if let Some(digests) = update.digests.filter(|_| update.is_keeper || self.is_expected_keeper()) {
             let rows: Vec<Row> =
                 self.table.rows.iter().filter(|row| !digests.contains(&row.digest())).cloned().collect();
             self.send_rows(&rows);
@@ -361,7 +374,7 @@ impl Incidents {
 
             // Nobody has answered this node's digests if they arrived during an election.
             let own: BTreeSet<String> = self.table.rows.iter().map(Row::digest).collect();
-            if !self.is_keeper() && !digests.is_subset(&own) {
+            if !self.is_expected_keeper() && !digests.is_subset(&own) {
                 self.compare();
             }
         }
@@ -473,7 +486,7 @@ impl Incidents {
     }
 
     fn send(&mut self, update: Update) {
-        let update = Update { now_ms: self.now.wall_ms, is_keeper: self.is_keeper(), ..update };
+        let update = Update { now_ms: self.now.wall_ms, is_keeper: self.is_expected_keeper(), ..update };
         self.outputs.push_back(Output::Send(Box::new(update)));
     }
 

@@ -1,4 +1,5 @@
 mod causes;
+mod merging;
 
 use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
@@ -184,19 +185,6 @@ fn the_rate_limit_merges_messages_and_drops_no_incident() {
     assert_eq!(dc.sent.iter().flat_map(Due::incidents).count(), 40);
 }
 
-#[test]
-fn a_stale_copy_does_not_reopen_an_incident() {
-    let mut dc = Dc::new(Options::default());
-    dc.run(&down(), 10);
-    let mut stale = dc.incidents.table().rows[0].clone();
-    stale.revision.0 += 100;
-    dc.run(&pair(HEALTHY), 10);
-
-    let before = dc.incidents.table().clone();
-    dc.incidents.handle_update(dc.now, "n2", Update { rows: vec![stale], ..Update::default() });
-    assert_eq!(*dc.incidents.table(), before);
-}
-
 /// The loss of the second node while it runs the service.
 fn loss_of_holder() -> Entry {
     let active = event_log::Active { nodes: vec!["n2".into()], promoted: Vec::new() };
@@ -269,36 +257,6 @@ fn an_incident_that_ended_while_the_clock_was_ahead_hides_no_later_one() {
 
     let published = dc.incidents.table().current(dc.now.wall_ms).incidents();
     assert_eq!(event_log::incident::current(published, dc.now.wall_ms)[0].id, dc.sent[3].row.incident.id);
-}
-
-#[test]
-fn a_node_whose_digests_were_not_answered_asks_the_keeper_again() {
-    let mut dc = Dc::new(Options::default());
-    dc.run(&down(), 10);
-    dc.run(&pair(HEALTHY), 10);
-
-    let now = dc.now;
-    let mut peer = Incidents::new(now, "n2".into(), String::new(), Stored::default());
-    peer.handle_update(now, "n1", Update::default());
-    peer.outputs.clear();
-
-    let pass = |from: &mut Incidents, to: &mut Incidents| {
-        while let Some(Output::Send(update)) = from.poll_output() {
-            to.handle_update(now, &from.node, *update);
-        }
-    };
-    dc.incidents.compare();
-    for _ in 0..3 {
-        pass(&mut dc.incidents, &mut peer);
-        pass(&mut peer, &mut dc.incidents);
-    }
-    assert_eq!(peer.table().rows, dc.incidents.table().rows);
-}
-
-#[test]
-fn incidents_with_the_same_course_have_different_digests() {
-    let digest = |id: &str| Row::new(Incident::new(id.into(), 0, Trigger::Unknown)).digest();
-    assert_ne!(digest("first"), digest("second"));
 }
 
 fn operation(resource: &str, operation: &str, node: &str, failure: Option<&str>) -> Entry {

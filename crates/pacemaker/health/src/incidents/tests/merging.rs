@@ -1,0 +1,83 @@
+//! How the tables of two nodes become equal.
+
+use super::*;
+
+const ROUND_TRIPS_MAX: usize = 5;
+
+fn pass(from: &mut Incidents, to: &mut Incidents) {
+    while let Some(Output::Send(update)) = from.poll_output() {
+        to.handle_update(from.now, &from.node, *update);
+    }
+}
+
+fn exchange(one: &mut Incidents, other: &mut Incidents) {
+    for _ in 0..ROUND_TRIPS_MAX {
+        pass(one, other);
+        pass(other, one);
+    }
+    assert!(one.outputs.is_empty(), "the nodes keep answering each other");
+}
+
+#[test]
+fn a_stale_copy_does_not_reopen_an_incident() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&down(), 10);
+    let mut stale = dc.incidents.table().rows[0].clone();
+    stale.revision.0 += 100;
+    dc.run(&pair(HEALTHY), 10);
+
+    let before = dc.incidents.table().clone();
+    dc.incidents.handle_update(dc.now, "n2", Update { rows: vec![stale], ..Update::default() });
+    assert_eq!(*dc.incidents.table(), before);
+}
+
+#[test]
+fn a_node_whose_digests_were_not_answered_asks_the_keeper_again() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&down(), 10);
+    dc.run(&pair(HEALTHY), 10);
+
+    let now = dc.now;
+    let mut peer = Incidents::new(now, "n2".into(), String::new(), Stored::default());
+    peer.handle_update(now, "n1", Update::default());
+    peer.outputs.clear();
+
+    dc.incidents.compare();
+    exchange(&mut dc.incidents, &mut peer);
+    assert_eq!(peer.table().rows, dc.incidents.table().rows);
+}
+
+#[test]
+fn incidents_with_the_same_course_have_different_digests() {
+    let digest = |id: &str| Row::new(Incident::new(id.into(), 0, Trigger::Unknown)).digest();
+    assert_ne!(digest("first"), digest("second"));
+}
+
+#[test]
+fn tables_are_merged_at_a_join_under_a_dc_that_keeps_none() {
+    let now = Now { monotonic_ms: 60_000, wall_ms: 1_000_000_000 };
+    let with_own_incident = |node: &str| {
+        let mut stored = Stored::default();
+        stored.table.merge(Row::new(Incident::new(format!("of-{node}"), now.wall_ms, Trigger::Unknown)));
+        Incidents::new(now, node.into(), String::new(), stored)
+    };
+
+    for has_upstream_dc in [true, false] {
+        // The nodes learn of the DC in either order.
+        for names in [["n1", "n3"], ["n3", "n1"]] {
+            let members = ["n1", "n2", "n3"].map(String::from).into();
+            let partition = Partition { members, dc: Some("n2".into()), has_upstream_dc };
+            let [mut first, mut second] = names.map(with_own_incident);
+
+            first.handle_partition(now, partition.clone());
+            exchange(&mut first, &mut second);
+            second.handle_partition(now, partition);
+            exchange(&mut first, &mut second);
+
+            for node in [first, second] {
+                let ids: BTreeSet<&str> = node.table().rows.iter().map(|row| &*row.incident.id).collect();
+                assert_eq!(ids, ["of-n1", "of-n3"].into(), "on {}", node.node);
+            }
+        }
+    }
+}
