@@ -137,10 +137,12 @@ def fence_device(setup: Setup, host: str, strip: str) -> str:
 
 def resources(setup: Setup) -> str:
     primary_monitor = '<op id="db-primary" name="monitor" interval="2s" role="Promoted"/>'
+    # A recovery waits for several notifications on a host whose agents hang, and must end within the patience.
+    notify = '<op id="db-notify" name="notify" interval="0" timeout="6s"/>'
     parts = [
         '<clone id="db-clone">',
         value_set("meta_attributes", "db-meta", {"promotable": "true", "notify": "true"}),
-        primitive("db", SERVICE_AGENT, {}, operations=primary_monitor),
+        primitive("db", SERVICE_AGENT, {}, operations=primary_monitor + notify),
         '</clone><group id="web">',
         primitive("fs", SERVICE_AGENT, {}),
         primitive("app", SERVICE_AGENT, {}),

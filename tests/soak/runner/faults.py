@@ -283,6 +283,13 @@ def maintenance(cluster: Cluster, node: str) -> Fault:
     return command(cluster, node, "pcs property set maintenance-mode=true", "pcs property set maintenance-mode=")
 
 
+@kind(0)
+def remember(cluster: Cluster, node: str, name: str) -> Fault:
+    """Keeps the failures of a resource from expiring."""
+    meta = f"crm_resource -r {name} --meta"
+    return command(cluster, node, f"{meta} -p failure-timeout -v 0", f"{meta} -d failure-timeout")
+
+
 @kind(5, "cleanup", "refresh", "refresh db", "refresh fs", lasts=INSTANT)
 def resource(cluster: Cluster, node: str, *words: str) -> Fault:
     return command(cluster, node, f"pcs resource {' '.join(words)}")

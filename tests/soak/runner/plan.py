@@ -27,7 +27,8 @@ ON_REMOTE_NODE: dict[str, tuple[str, ...]] = {
 # Each leaves the cluster a quorum and a fence device, so it has to recover while the fault lasts.
 LASTING_PLANS = (
     "0 lasting stuck app agents; 1 0 crash app app",
-    "0 lasting stuck idle agents; 4 0 crash primary primary",
+    # A failure that expires while a notification hangs is never recovered, by upstream either.
+    "0 lasting remember dc db; 1 lasting stuck idle agents; 5 0 crash primary primary",
     "0 lasting crashloop app corosync; 0.5 0 crash app app",
     "0 lasting crashloop app controld; 0.5 0 crash app app",
     "0 lasting hang app corosync; 1 0 crash app app",
