@@ -114,10 +114,26 @@ fn a_newly_installed_host_says_how_to_create_a_cluster() {
     let Some(c) = machines("newly-installed", 2) else { return };
     c.ok("nodo1", "rm -f /etc/corosync/corosync.conf; echo key > /etc/pacemaker/authkey");
 
-    for command in ["status", "vip", "incidents", "notify", "protect", "doctor"] {
+    for command in ["status", "vip", "incidents", "notify", "protect", "doctor", "events"] {
         let (status, text) = c.run("nodo1", &format!("relevo {command}"));
         assert_ne!(status, 0, "{command}: {text}");
         assert!(text.contains("relevo vip add ADDRESS --nodes A,B"), "{command}: {text}");
+    }
+
+    let (_, text) = c.run("nodo1", "relevo events");
+    assert!(!text.contains("pcs cluster start"), "there is nothing to start: {text}");
+    c.ok("nodo1", "relevo lab tour --help | grep -e --stay");
+}
+
+#[test]
+fn a_stopped_node_says_how_to_start_the_cluster() {
+    let Some(c) = machines("stopped-node", 2) else { return };
+    c.ok("nodo1", "touch /etc/corosync/corosync.conf");
+
+    for command in ["status", "events", "protect", "protect --test nodo2"] {
+        let (status, text) = c.run("nodo1", &format!("relevo {command}"));
+        assert_ne!(status, 0, "{command}: {text}");
+        assert!(text.contains("pcs cluster start"), "{command}: {text}");
     }
 }
 

@@ -144,9 +144,7 @@ fn unreadable(error: &std::io::Error) -> ExitCode {
 fn empty() -> ExitCode {
     err(match snapshot::live::is_remote_host() {
         true => "relevo events: a remote node keeps no event log. Run this command on a cluster node",
-        false => {
-            "relevo events: the event log is empty because no cluster has run on this node yet. Start it: pcs cluster start"
-        }
+        false => "relevo events: the event log is empty because no cluster has run on this node yet",
     });
     ExitCode::NOSUCH
 }

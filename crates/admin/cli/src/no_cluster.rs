@@ -24,11 +24,19 @@ pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option
 
     if Paths::default().corosync_conf.exists() {
         // The other commands give their own advice, and a procedure may have stopped the node on purpose.
-        return matches!(command.name, "status" | "vip" | "export" | "apply" | "notify" | "warnings")
-            .then_some(START);
+        return matches!(
+            command.name,
+            "status" | "vip" | "export" | "apply" | "notify" | "warnings" | "events"
+        )
+        .then_some(START);
     }
 
     (!snapshot::live::is_remote_host()).then_some(CREATE)
+}
+
+/// The advice for a procedure that finds its node stopped before it begins.
+pub(crate) fn advice_to_start() -> Option<&'static str> {
+    (Paths::default().corosync_conf.exists() && is_stopped()).then_some(START)
 }
 
 fn is_stopped() -> bool {

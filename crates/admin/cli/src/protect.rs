@@ -86,6 +86,10 @@ fn start(call: &Call) -> Exit {
 
 fn run(context: &mut Context<'_>, arguments: &Arguments) -> Outcome {
     standalone::require_root()?;
+    if let Some(advice) = crate::no_cluster::advice_to_start() {
+        return Err(Failure::error(advice.to_string()));
+    }
+
     if let Some(node) = &arguments.test {
         let Some(drill) = protect::drill(&mut context.env(), node)? else { return Ok(()) };
         if arguments.is_json {

@@ -63,7 +63,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
 
 fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
     match words {
-        ["help" | "--help" | "-h"] => {
+        ["help" | "--help" | "-h"] | [_, "--help" | "-h"] => {
             sys::out!("{HELP}");
             Ok(0)
         }
