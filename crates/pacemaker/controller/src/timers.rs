@@ -7,6 +7,8 @@ pub(crate) enum Timer {
     Wait,
     /// No join offer has arrived.
     Seek,
+    /// An upstream DC has recorded the fencing of this node after its return.
+    Rejoin,
     /// `election-timeout`.
     Election,
     /// `join-finalization-timeout`.
@@ -47,6 +49,7 @@ impl Timer {
     pub const ALL: [Timer; Timer::Action as usize + 1] = [
         Timer::Wait,
         Timer::Seek,
+        Timer::Rejoin,
         Timer::Election,
         Timer::Finalization,
         Timer::Escalation,

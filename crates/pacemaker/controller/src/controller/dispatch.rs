@@ -11,8 +11,12 @@ use crate::fencing::{FenceOrder, Fencing, UNFENCED, UNFENCING_ATTRIBUTES};
 use crate::membership::{Join, Peer};
 use crate::message::Route;
 use crate::status::node_states;
+use crate::timers::Timer;
 use crate::transition::{Kind, invariants};
 use crate::{Env, Output, remote_nodes, shutdown};
+
+/// The time that an upstream DC is given to record a fencing result, which it receives together with this node, in ms.
+const RECORDING_MS: u64 = 3_000;
 
 impl Controller {
     pub(super) fn run_graphs(&mut self, env: &Env<'_>) {
@@ -188,6 +192,11 @@ impl Controller {
     /// Call on every node when a fencing has succeeded whose target has restarted since the request. A device that cuts off
     /// storage may have acted after the restart, so the node must be unfenced again.
     pub fn handle_late_fencing(&mut self, env: &Env<'_>, node: &str) {
+        // An upstream DC forgets the target's join and makes no new offer, which would leave this node pending.
+        if node.eq_ignore_ascii_case(&self.cx.config.name) {
+            self.cx.timers.start(Timer::Rejoin, env.now_ms, RECORDING_MS);
+        }
+
         let state = cib_model::status::node_named(env.cib, node);
         let was_unfenced = state.is_some_and(|state| state.attributes().any(|pair| pair.is_named(UNFENCED)));
         if was_unfenced && (self.is_dc() || node == self.cx.config.name) {

@@ -17,7 +17,7 @@ use crate::context::{Config, Context, Env};
 use crate::evidence::Exchange;
 use crate::fencing::Fencings;
 use crate::isolation::{Eviction, FinalStop, QuorumLoss};
-use crate::join::{Admission, Integration};
+use crate::join::{self, Admission, Integration};
 use crate::leadership::{Leadership, Role};
 use crate::membership::{Peer, Returns};
 use crate::output::Output;
@@ -150,6 +150,12 @@ impl Controller {
             Timer::Seek => {
                 if self.leadership.seek_expired() {
                     self.start_election(env);
+                }
+            }
+            Timer::Rejoin => {
+                if self.is_led_by_foreign() {
+                    self.cx.out.log("The fencing of this node was reported after its restart: joining again");
+                    join::announce(&mut self.cx, env, false);
                 }
             }
             // A controller that hangs must not leave the cluster without a DC.

@@ -1,6 +1,6 @@
 use super::*;
 use crate::transition::Blocker;
-use crate::{Fencing, Processes};
+use crate::{Fencing, LocalState, Processes};
 
 #[test]
 fn scheduling_waits_for_the_attributes_of_an_unfencing() {
@@ -67,5 +67,31 @@ fn the_fencing_of_a_node_that_only_the_cib_knows_is_recorded() {
             state.attr("id") == Some(id) && state.attr("expected") == Some("down")
         });
         assert!(is_recorded, "{id}");
+    }
+}
+
+#[test]
+fn a_node_joins_an_upstream_dc_again_after_the_late_result_of_its_own_fencing() {
+    let cib = cib::empty_cib();
+    let env = Env::at_rest(&cib, 1);
+    let nodes = [NodeId(1), NodeId(2)];
+    let offer = Document::parse("<message crm_task='join_offer' join_id='1'/>").unwrap();
+    let local = LocalState::new(Document::parse("<lrm/>").unwrap(), std::iter::empty());
+
+    for (target, expected) in [("n2", 1), ("n3", 0)] {
+        let mut controller = Controller::new(Config::of_pair(2));
+        controller.handle_membership(&env, &nodes, true);
+        controller.handle_processes(&env, Processes { running: &nodes, ..Processes::default() });
+        controller.handle_message(&env, NodeId(1), "n1", &offer, &local);
+        while controller.poll_output().is_some() {}
+
+        controller.handle_late_fencing(&env, target);
+        controller.handle_timeout(&Env { now_ms: 10_000, ..env });
+
+        let announcements = std::iter::from_fn(|| controller.poll_output()).filter(|output| {
+            let Output::Send { message, .. } = output else { return false };
+            message.root_element().attr("crm_task") == Some("join_announce")
+        });
+        assert_eq!(announcements.count(), expected, "{target}");
     }
 }
