@@ -33,6 +33,7 @@ reports! {
     enum HostReport {
         NotMember { node: String } = Other("{node} is not listed in corosync.conf under this name"),
         Failed { node: String, reason: String } = Other("{node}: {reason}"),
+        NoClient { reason: String } = Other("cannot run ssh on this node: {reason}; check that the OpenSSH client is installed"),
         NoLogin { reason: String } = Other(
             "{reason}\nEach node needs an SSH login without a password: as root, or as --ssh-user with sudo. If your SSH \
              configuration checks host keys, they must be known. To keep your SSH agent, use 'sudo --preserve-env=SSH_AUTH_SOCK'"
@@ -87,9 +88,7 @@ impl Hosts {
         let query = Spawn::new("ssh").args(["-G", "-l", self.ssh.user(node), "--", address]).in_foreground();
         let settings = query
             .run(Duration::from_secs(SHORT_TIMEOUT_S))
-            .map_err(|error| {
-                Error::failed(HostReport::Failed { node: node.into(), reason: error.to_string() })
-            })?
+            .map_err(|error| Error::failed(HostReport::NoClient { reason: error.to_string() }))?
             .stdout_text();
 
         Ok(match settings.lines().find_map(|line| line.strip_prefix("stricthostkeychecking ")) {
