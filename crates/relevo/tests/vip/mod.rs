@@ -172,6 +172,30 @@ fn a_failed_step_is_undone_and_a_dead_service_fails_each_kind_of_check() {
 }
 
 #[test]
+fn a_failed_setup_leaves_the_service_running_where_it_ran_before() {
+    let Some(c) = web_hosts("vip-live-server") else { return };
+    c.ok("nodo2", "systemctl start nginx");
+    c.ok("nodo1", "touch /run/sick");
+    c.until("nginx answers", |c| c.run("nodo2", "curl -sf http://localhost/health").0 == 0);
+
+    let options = "--service nginx --check http://localhost/health --yes";
+    let (status, text) = c.run("nodo1", &format!("relevo vip add 172.31.0.100 {NEW_CLUSTER} {options}"));
+    assert!(status != 0 && text.contains("were undone"), "{text}");
+
+    c.until("nginx answers again", |c| c.run("nodo2", "curl -sf http://localhost/health").0 == 0);
+    c.ok("nodo1", "! systemctl is-active nginx");
+}
+
+#[test]
+fn a_prefix_that_is_shorter_than_that_of_the_nodes_causes_a_warning() {
+    let Some(c) = web_hosts("vip-prefix") else { return };
+    for (prefix, warns) in [("/12", true), ("/16", false), ("/32", false), ("", false)] {
+        let text = c.ok("nodo1", &format!("relevo vip add 172.31.0.100{prefix} {NEW_CLUSTER} --dry-run"));
+        assert_eq!(text.contains("use 172.31.0.100/16"), warns, "{text}");
+    }
+}
+
+#[test]
 fn the_printed_commands_make_an_address_that_follows_its_link_and_a_script() {
     const IP: &str = "10.1.0.100";
     let Some(c) = cluster_over("vip-link", 2, PATIENT) else { return };

@@ -37,6 +37,10 @@ reports! {
         Offline { node: String } = Other("{node} is offline and was not inspected. It needs this release of Relevo, and the same services"),
         OnNode { node: String, problem: String } = Other("{node}: {problem}"),
         PrefixesDiffer { ip: String } = Other("The network of {ip} has different prefix lengths on the nodes; give one as {ip}/PREFIX"),
+        WiderNetwork { node: String, ip: String, prefix: u8, own: u8 } = Other(
+            "{node} is in a /{own} network. While it holds {ip}/{prefix}, it bypasses its router for the rest of that /{prefix}, \
+             so clients there cannot reach any of its addresses. Unless they are on the same link, use {ip}/{own}"
+        ),
         NoDevices = Other(
             "Fencing is enabled but there is no fence device, so no resource can start. Set it up with 'relevo protect', or \
              accept the risk with 'pcs property set stonith-enabled=false'"
@@ -64,6 +68,8 @@ pub struct Plan {
     pub steps: Vec<Step>,
     /// What the user should know before agreeing.
     pub notes: Vec<String>,
+    /// The systemd units that run outside the cluster so far, each with its node.
+    pub(super) running_units: Vec<(String, String)>,
 }
 
 type Surveys = Vec<(String, Survey)>;
@@ -123,6 +129,7 @@ pub(super) struct Planner {
     changes: Changes,
     ids: Vec<String>,
     notes: Vec<String>,
+    running_units: Vec<(String, String)>,
 }
 
 impl Planner {
@@ -149,6 +156,7 @@ impl Planner {
             changes: Changes::default(),
             ids: Vec::new(),
             notes: Vec::new(),
+            running_units: Vec::new(),
         };
         let Some(conf) = &planner.conf else { return Ok(planner) };
 
@@ -214,6 +222,7 @@ impl Planner {
 
         let surveys: Surveys = survey::ask(env, &self.hosts, &Question::Survey(Box::new(request.clone())))?;
         env.settle(self.judge(&surveys, &wanted, existing.as_ref()))?;
+        warn_of_wider_networks(env, &wanted, &surveys);
         if self.conf.is_none() && self.first.is_empty() {
             self.first = vec![new_cluster::step(env, &self.hosts, &surveys)?, Step::DisableFencing];
         }
@@ -255,6 +264,12 @@ impl Planner {
             .is_some_and(|unit| !layout.is_unit_running && manage::with_unit(&before, unit).is_none());
         for (_, must_pass) in &mut self.changes.new_checks {
             *must_pass &= starts_service && !env.force.has(ForceFlag::Force);
+        }
+
+        if let Some(unit) = wanted.unit.filter(|_| starts_service) {
+            for (node, _) in surveys.iter().filter(|(_, survey)| survey.is_unit_active) {
+                self.running_units.push((unit.into(), node.clone()));
+            }
         }
 
         if let Some(existing) = existing.as_ref().filter(|vip| !vip.is_legacy) {
@@ -520,7 +535,7 @@ impl Planner {
         if !self.has_fencing {
             self.notes.push(NO_FENCING.into());
         }
-        Plan { ids: self.ids, steps, notes: self.notes }
+        Plan { ids: self.ids, steps, notes: self.notes, running_units: self.running_units }
     }
 }
 
@@ -560,6 +575,19 @@ fn circular_checks(wanted: &Wanted<'_>) -> Reports {
         }
     }
     issues
+}
+
+/// The kernel adds a route for the network of an address, and prefers it to the default route.
+fn warn_of_wider_networks(env: &mut Env<'_>, wanted: &Wanted<'_>, surveys: &Surveys) {
+    for (node, survey) in surveys {
+        for (address, place) in wanted.addresses.iter().zip(&survey.places) {
+            let Some(place) = place else { continue };
+            if let Some(own) = place.own_prefix.filter(|own| place.prefix < *own) {
+                let ip = address.ip.to_string();
+                env.warn(PlanReport::WiderNetwork { node: node.clone(), ip, prefix: place.prefix, own });
+            }
+        }
+    }
 }
 
 fn failures(surveys: &Surveys, check: usize) -> Vec<&Problem> {

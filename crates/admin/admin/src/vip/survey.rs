@@ -18,6 +18,7 @@ use super::keepalived::{Control, daemon};
 use super::plan::PlanReport;
 use super::request::{Address, Wanted};
 use crate::remote::{Body, Host};
+use crate::service::{self, Action};
 use crate::{Env, Error, Paths, procedure};
 
 /// The pcsd call that answers a [`Question`], given as `data_json`.
@@ -30,6 +31,7 @@ pub enum Question {
     LegacySurvey(super::legacy_survey::Question),
     InspectKeepalived(PathBuf),
     ControlKeepalived(Control),
+    StartUnit(String),
 }
 
 impl Question {
@@ -49,6 +51,9 @@ impl Question {
                 json!(daemon::inspect(file).map_err(|error| error.to_string()))
             }
             Question::ControlKeepalived(control) => json!(control.run().map_err(|error| error.to_string())),
+            Question::StartUnit(unit) => {
+                json!(service::run(Action::Start, unit).map_err(|error| error.to_string()))
+            }
         };
         answer.to_string()
     }
@@ -80,6 +85,8 @@ pub(super) struct Place {
     pub interface_addresses: Vec<IpAddr>,
     /// The one among them that is in the network of the virtual IP.
     pub own_address: Option<IpAddr>,
+    /// The prefix length of that address. Earlier releases do not report it.
+    pub own_prefix: Option<u8>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -163,6 +170,7 @@ impl Place {
             prefix,
             interface_addresses: own.iter().filter(|own| own.index == link.index).map(|own| own.ip).collect(),
             own_address: nearest.map(|own| own.ip),
+            own_prefix: nearest.map(|own| own.prefix),
         })
     }
 }

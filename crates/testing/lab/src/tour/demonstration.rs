@@ -5,7 +5,7 @@ use super::client::Protocol;
 use super::screen::Excerpt;
 use super::step::{Action, Section, Step, essential, moved, run, step, until};
 
-const ADD: &str = "relevo vip add 172.31.0.100/16 --nodes nodo1,nodo2 --prefer nodo1 \\
+const ADD: &str = "relevo vip add 172.31.0.100 --nodes nodo1,nodo2 --prefer nodo1 \\
            --service systemd:hello --check http://localhost/ --yes";
 const FETCH: &str = "curl -sS -m 2 http://172.31.0.100/";
 const ON_NODE_1: Check = Check::Says(&["is on nodo1", "nodo1: healthy", "nodo2: healthy"]);
