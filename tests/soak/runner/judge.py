@@ -98,6 +98,7 @@ class Judge:
 
         outcome.add(Verdict.MISREPORTED, client.complaint())
         if not outcome.verdicts:
+            self._confirm_repair(plan)
             alarm, _ = self._await(self._misreport, [], 0, self._patience_s)
             outcome.add(Verdict.MISREPORTED, alarm or self._pager.false_recovery(client))
             outcome.add(Verdict.LOST, health.lost_change(cluster))
@@ -105,6 +106,11 @@ class Judge:
             outcome.add(Verdict.DEGRADED, health.refused_change(cluster, self._rounds))
         self._judge_logs(outcome)
         return outcome
+
+    def _confirm_repair(self, plan: Plan) -> None:
+        """A failed fencing degrades the health until the administrator, who has repaired the device, erases it."""
+        if any(step.kind == "strip" for step in plan):
+            self._cluster.on(self._cluster.setup.nodes[0], "pcs stonith history cleanup")
 
     def _misreport(self) -> str | None:
         return reports.false_alarm(self._cluster) or self._pager.loose_end()
