@@ -98,7 +98,7 @@ class Judge:
 
         outcome.add(Verdict.MISREPORTED, client.complaint())
         if not outcome.verdicts:
-            self._confirm_repair(plan)
+            self._erase_failed_fencing()
             alarm, _ = self._await(self._misreport, [], 0, self._patience_s)
             outcome.add(Verdict.MISREPORTED, alarm or self._pager.false_recovery(client))
             outcome.add(Verdict.LOST, health.lost_change(cluster))
@@ -107,10 +107,13 @@ class Judge:
         self._judge_logs(outcome)
         return outcome
 
-    def _confirm_repair(self, plan: Plan) -> None:
-        """A failed fencing degrades the health until the administrator, who has repaired the device, erases it."""
-        if any(step.kind == "strip" for step in plan):
-            self._cluster.on(self._cluster.setup.nodes[0], "pcs stonith history cleanup")
+    def _erase_failed_fencing(self) -> None:
+        """A failed fencing rightly degrades the health until the administrator has removed its cause and erased it."""
+        for node in self._cluster.setup.nodes:
+            status = self._cluster.query(node, health.STATUS)
+            if status is not None and status.find("fence_history/fence_event[@status='failed']") is not None:
+                self._cluster.ledger.note(f"{node} erases the fencing history")
+                self._cluster.on(node, "pcs stonith history cleanup")
 
     def _misreport(self) -> str | None:
         return reports.false_alarm(self._cluster) or self._pager.loose_end()
