@@ -172,18 +172,24 @@ fn a_failed_step_is_undone_and_a_dead_service_fails_each_kind_of_check() {
 }
 
 #[test]
-fn a_failed_setup_leaves_the_service_running_where_it_ran_before() {
-    let Some(c) = web_hosts("vip-live-server") else { return };
-    c.ok("nodo2", "systemctl start nginx");
-    c.ok("nodo1", "touch /run/sick");
-    c.until("nginx answers", |c| c.run("nodo2", "curl -sf http://localhost/health").0 == 0);
+fn a_service_that_runs_on_one_node_is_not_interrupted_whether_or_not_it_works_on_the_other() {
+    const IP: &str = "172.31.0.100";
+    for (preparation, is_healthy) in [("touch /run/sick", false), ("true", true)] {
+        let Some(c) = web_hosts(&format!("vip-live-{is_healthy}")) else { return };
+        c.ok("nodo1", preparation);
+        c.ok("nodo2", "systemctl start nginx");
+        c.until("nginx answers", |c| c.run("nodo2", "curl -sf http://localhost/health").0 == 0);
+        let process = c.ok("nodo2", "cat /run/nginx.pid");
 
-    let options = "--service nginx --check http://localhost/health --yes";
-    let (status, text) = c.run("nodo1", &format!("relevo vip add 172.31.0.100 {NEW_CLUSTER} {options}"));
-    assert!(status != 0 && text.contains("were undone"), "{text}");
+        let options = "--prefer nodo1 --service nginx --check http://localhost/health --yes";
+        let (status, text) = c.run("nodo1", &format!("relevo vip add {IP} {NEW_CLUSTER} {options}"));
+        assert_eq!(status == 0, is_healthy, "{text}");
+        assert!(is_healthy || text.contains("HTTP status 503"), "{text}");
 
-    c.until("nginx answers again", |c| c.run("nodo2", "curl -sf http://localhost/health").0 == 0);
-    c.ok("nodo1", "! systemctl is-active nginx");
+        c.ok("nodo2", &format!("kill -0 {process}"));
+        await_on(&c, IP, if is_healthy { "nodo1" } else { "nodo2" });
+        c.ok("host", &format!("curl -sf --noproxy '*' http://{IP}/health"));
+    }
 }
 
 #[test]
@@ -193,6 +199,10 @@ fn a_prefix_that_is_shorter_than_that_of_the_nodes_causes_a_warning() {
         let text = c.ok("nodo1", &format!("relevo vip add 172.31.0.100{prefix} {NEW_CLUSTER} --dry-run"));
         assert_eq!(text.contains("use 172.31.0.100/16"), warns, "{text}");
     }
+
+    c.ok("nodo1", &format!("relevo vip add 172.31.0.100/12 {NEW_CLUSTER} --yes"));
+    let text = c.ok("nodo1", "relevo vip add 172.31.0.100");
+    assert!(text.contains("use 172.31.0.100/16"), "the configured prefix stays: {text}");
 }
 
 #[test]

@@ -28,8 +28,6 @@ reports! {
         NotStarted { id: String, reason: String } = Other("{id} has not started: {reason}"),
         NeedsKeepalived { problem: String } = Other("Without keepalived, this happens on all nodes: {problem}. Change or remove that script"),
         WasStopped = Other("The cluster was stopped, and already has a configuration. It is running now; repeat the command"),
-        UnitRestored { unit: String, node: String } = Other("{unit} is running on {node}, as it was before"),
-        UnitStopped { unit: String, node: String } = Other("{unit} ran on {node} before, and may be stopped now. Run there: systemctl start {unit}"),
         Undone = Other("The virtual IP was not set up, and the changes were undone"),
         NotUndone = Other("The virtual IP was not set up, and not all changes could be undone. 'pcs config' shows what is left"),
         Unfinished = Other("The virtual IP is configured, but a later step has failed. Repeat the command to finish"),
@@ -61,11 +59,6 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<(), Error> {
         let mut is_undone = true;
         for one in begun.iter().rev() {
             is_undone &= attempt(env, |env| without(env, is_detail, |env| undo(env, one)));
-        }
-        if begun.iter().any(|one| matches!(one, Begun::Edits(..))) {
-            for (unit, node) in &plan.running_units {
-                is_undone &= restore_unit(env, unit, node);
-            }
         }
         return Err(Error::failed(if is_undone { ApplyReport::Undone } else { ApplyReport::NotUndone }));
     }
@@ -286,21 +279,6 @@ fn undo(env: &mut Env<'_>, begun: &Begun<'_>) -> Result<(), Error> {
         Begun::Step(_) => Ok(()),
         Begun::Edits(edits, before) => undo_edits(env, edits, before),
     }
-}
-
-/// Deleting the resource of a unit also stops it where the cluster has not started it. Returns whether it runs again.
-fn restore_unit(env: &mut Env<'_>, unit: &str, node: &str) -> bool {
-    let is_started = attempt(env, |env| {
-        let hosts = host::find_all(env.paths, &[node.to_string()])?;
-        survey::ask::<()>(env, &hosts, &Question::StartUnit(unit.into())).map(drop)
-    });
-
-    if is_started {
-        env.info(ApplyReport::UnitRestored { unit: unit.into(), node: node.into() });
-    } else {
-        env.warn(ApplyReport::UnitStopped { unit: unit.into(), node: node.into() });
-    }
-    is_started
 }
 
 fn undo_edits(env: &mut Env<'_>, edits: &[&Edit], before: &Document) -> Result<(), Error> {

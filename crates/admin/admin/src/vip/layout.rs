@@ -65,6 +65,7 @@ pub(super) struct Layout<'a> {
     /// The value of [`fast::SAVED`]; empty unless the address is fast.
     pub saved_token: String,
     pub has_fencing: bool,
+    /// It runs on at least one node. The cluster then adopts it last, because undoing its resource would stop it.
     pub is_unit_running: bool,
     /// The indexes of the required checks that pass on some nodes only.
     pub role_checks: Vec<usize>,

@@ -68,8 +68,6 @@ pub struct Plan {
     pub steps: Vec<Step>,
     /// What the user should know before agreeing.
     pub notes: Vec<String>,
-    /// The systemd units that run outside the cluster so far, each with its node.
-    pub(super) running_units: Vec<(String, String)>,
 }
 
 type Surveys = Vec<(String, Survey)>;
@@ -129,7 +127,6 @@ pub(super) struct Planner {
     changes: Changes,
     ids: Vec<String>,
     notes: Vec<String>,
-    running_units: Vec<(String, String)>,
 }
 
 impl Planner {
@@ -156,7 +153,6 @@ impl Planner {
             changes: Changes::default(),
             ids: Vec::new(),
             notes: Vec::new(),
-            running_units: Vec::new(),
         };
         let Some(conf) = &planner.conf else { return Ok(planner) };
 
@@ -222,7 +218,6 @@ impl Planner {
 
         let surveys: Surveys = survey::ask(env, &self.hosts, &Question::Survey(Box::new(request.clone())))?;
         env.settle(self.judge(&surveys, &wanted, existing.as_ref()))?;
-        warn_of_wider_networks(env, &wanted, &surveys);
         if self.conf.is_none() && self.first.is_empty() {
             self.first = vec![new_cluster::step(env, &self.hosts, &surveys)?, Step::DisableFencing];
         }
@@ -251,25 +246,22 @@ impl Planner {
             preferred,
             saved_token,
             has_fencing: self.has_fencing,
-            is_unit_running: surveys.iter().all(|(_, survey)| survey.is_unit_active),
+            is_unit_running: surveys.iter().any(|(_, survey)| survey.is_unit_active),
             role_checks: role_checks(&wanted, &surveys),
             postponed_checks: self.postponed_checks(&id, &wanted, &surveys),
             converted: existing.as_ref().filter(|_| self.is_conversion),
         };
+        warn_of_wider_networks(env, &layout.places, &surveys);
         layout.build(&mut self.cib, &mut self.changes)?;
 
         // The survey has judged all checks except those of a service that the cluster has yet to start.
-        let starts_service = wanted
-            .unit
-            .is_some_and(|unit| !layout.is_unit_running && manage::with_unit(&before, unit).is_none());
+        let starts_service = surveys.iter().any(|(_, survey)| !survey.is_unit_active)
+            && wanted.unit.is_some_and(|unit| manage::with_unit(&before, unit).is_none());
         for (_, must_pass) in &mut self.changes.new_checks {
             *must_pass &= starts_service && !env.force.has(ForceFlag::Force);
         }
-
-        if let Some(unit) = wanted.unit.filter(|_| starts_service) {
-            for (node, _) in surveys.iter().filter(|(_, survey)| survey.is_unit_active) {
-                self.running_units.push((unit.into(), node.clone()));
-            }
+        if starts_service && layout.is_unit_running {
+            self.judge_checks_after_adoption();
         }
 
         if let Some(existing) = existing.as_ref().filter(|vip| !vip.is_legacy) {
@@ -278,6 +270,14 @@ impl Planner {
         self.notes.extend(notes(&layout));
         self.ids.push(id);
         Ok(())
+    }
+
+    /// A service that runs on some nodes starts on the others only when it is adopted, so its checks fail there until then.
+    fn judge_checks_after_adoption(&mut self) {
+        self.last.push(Step::AwaitChecks(self.changes.new_checks.clone()));
+        for (_, must_pass) in &mut self.changes.new_checks {
+            *must_pass = false;
+        }
     }
 
     /// Plans to start a virtual IP where keepalived has it, or refuses if it would not stay there.
@@ -535,7 +535,7 @@ impl Planner {
         if !self.has_fencing {
             self.notes.push(NO_FENCING.into());
         }
-        Plan { ids: self.ids, steps, notes: self.notes, running_units: self.running_units }
+        Plan { ids: self.ids, steps, notes: self.notes }
     }
 }
 
@@ -578,13 +578,13 @@ fn circular_checks(wanted: &Wanted<'_>) -> Reports {
 }
 
 /// The kernel adds a route for the network of an address, and prefers it to the default route.
-fn warn_of_wider_networks(env: &mut Env<'_>, wanted: &Wanted<'_>, surveys: &Surveys) {
+fn warn_of_wider_networks(env: &mut Env<'_>, planned: &[Placed], surveys: &Surveys) {
     for (node, survey) in surveys {
-        for (address, place) in wanted.addresses.iter().zip(&survey.places) {
-            let Some(place) = place else { continue };
-            if let Some(own) = place.own_prefix.filter(|own| place.prefix < *own) {
+        for (Placed { address, .. }, place) in planned.iter().zip(&survey.places) {
+            let Some(own) = place.as_ref().and_then(|place| place.own_prefix) else { continue };
+            if let Some(prefix) = address.prefix.filter(|prefix| *prefix < own) {
                 let ip = address.ip.to_string();
-                env.warn(PlanReport::WiderNetwork { node: node.clone(), ip, prefix: place.prefix, own });
+                env.warn(PlanReport::WiderNetwork { node: node.clone(), ip, prefix, own });
             }
         }
     }

@@ -18,7 +18,6 @@ use super::keepalived::{Control, daemon};
 use super::plan::PlanReport;
 use super::request::{Address, Wanted};
 use crate::remote::{Body, Host};
-use crate::service::{self, Action};
 use crate::{Env, Error, Paths, procedure};
 
 /// The pcsd call that answers a [`Question`], given as `data_json`.
@@ -31,7 +30,6 @@ pub enum Question {
     LegacySurvey(super::legacy_survey::Question),
     InspectKeepalived(PathBuf),
     ControlKeepalived(Control),
-    StartUnit(String),
 }
 
 impl Question {
@@ -51,9 +49,6 @@ impl Question {
                 json!(daemon::inspect(file).map_err(|error| error.to_string()))
             }
             Question::ControlKeepalived(control) => json!(control.run().map_err(|error| error.to_string())),
-            Question::StartUnit(unit) => {
-                json!(service::run(Action::Start, unit).map_err(|error| error.to_string()))
-            }
         };
         answer.to_string()
     }
