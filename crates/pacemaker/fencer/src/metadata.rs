@@ -7,8 +7,10 @@ use crate::core::{Fencer, Level, Now, Output, Run};
 use crate::execute::{End, Ended};
 use crate::timer::Timer;
 
-/// Timeout of the metadata action, in ms.
-const TIMEOUT_MS: u64 = 10_000;
+/// Timeout of a metadata action for which requests wait, in ms.
+const URGENT_TIMEOUT_MS: u64 = 10_000;
+/// Timeout of a retry, in ms. An agent that is slow on an overloaded node could otherwise never be told its target.
+const RETRY_TIMEOUT_MS: u64 = 60_000;
 /// Initial and maximum retry delay, in ms.
 const FIRST_PAUSE_MS: u64 = 10_000;
 const LONGEST_PAUSE_MS: u64 = 160_000;
@@ -16,7 +18,8 @@ const LONGEST_PAUSE_MS: u64 = 160_000;
 /// Metadata requests.
 #[derive(Debug, Clone, Default)]
 pub struct Questions {
-    running: BTreeMap<u64, String>,
+    /// The agent and the timeout in ms, by run.
+    running: BTreeMap<u64, (String, u64)>,
     pauses_ms: BTreeMap<String, u64>,
     /// Agents being queried for the first time; requests wait for their metadata.
     first: BTreeSet<String>,
@@ -60,13 +63,16 @@ impl Fencer {
 
     pub(crate) fn ask_agent(&mut self, now: Now, agent: &str) {
         let is_used = self.devices.values().any(|device| device.given.agent == agent);
-        if !is_used && !self.questions.first.contains(agent) {
+        let is_urgent = self.questions.first.contains(agent);
+        if !is_used && !is_urgent {
             self.questions.pauses_ms.remove(agent);
             return;
         }
+
         let run = self.next_key();
-        self.questions.running.insert(run, agent.to_string());
-        self.timers.set(Timer::Agent(run), now.ms + TIMEOUT_MS);
+        let timeout_ms = if is_urgent { URGENT_TIMEOUT_MS } else { RETRY_TIMEOUT_MS };
+        self.questions.running.insert(run, (agent.to_string(), timeout_ms));
+        self.timers.set(Timer::Agent(run), now.ms + timeout_ms);
         let input = vec![("action".to_string(), "metadata".to_string())];
         let action = "metadata".to_string();
         self.outputs.push_back(Output::Run(Run {
@@ -80,7 +86,7 @@ impl Fencer {
 
     /// Handles an agent's result. Returns whether it belonged to a metadata request.
     pub(crate) fn metadata_answered(&mut self, now: Now, run: u64, ended: Option<&Ended>) -> bool {
-        let Some(agent) = self.questions.running.remove(&run) else { return false };
+        let Some((agent, timeout_ms)) = self.questions.running.remove(&run) else { return false };
         self.timers.clear(&Timer::Agent(run));
         let text = ended.filter(|ended| ended.end == End::Exited(0)).map(|ended| ended.output.as_str());
         match text.and_then(Capabilities::read) {
@@ -93,20 +99,20 @@ impl Fencer {
                 self.questions.pauses_ms.remove(&agent);
                 self.questions.missing.remove(&agent);
             }
-            None => self.no_metadata(now, &agent, ended),
+            None => self.no_metadata(now, &agent, ended, timeout_ms),
         }
         self.questions.first.remove(&agent);
         self.release(now);
         true
     }
 
-    fn no_metadata(&mut self, now: Now, agent: &str, ended: Option<&Ended>) {
+    fn no_metadata(&mut self, now: Now, agent: &str, ended: Option<&Ended>, timeout_ms: u64) {
         let pause_ms = self.questions.pauses_ms.get(agent).map_or(FIRST_PAUSE_MS, |ms| ms * 2);
         if let Some(End::NotInstalled(reason)) = ended.map(|ended| &ended.end) {
             self.questions.missing.insert(agent.to_string(), reason.clone());
         }
         let reason = match ended.map(|ended| &ended.end) {
-            None => format!("it did not respond within {} s", TIMEOUT_MS / 1000),
+            None => format!("it did not respond within {} s", timeout_ms / 1000),
             Some(End::Exited(0)) => "its output is not valid metadata".to_string(),
             Some(end) => end.text(),
         };

@@ -4,4 +4,5 @@
 
 mod common;
 mod fencing;
+mod metadata;
 mod unfencing;

@@ -50,6 +50,8 @@ pub struct Cluster {
     pub alive: BTreeSet<NodeId>,
     ring: VecDeque<(NodeId, Option<String>, Document)>,
     play: Play,
+    /// How long an agent takes to print its metadata.
+    pub metadata_ms: u64,
     /// What agents print on both outputs.
     pub printed: String,
     /// Agents that ended: time, node, device, action, target, end.
@@ -78,6 +80,7 @@ impl Cluster {
             alive: (1..=count).map(NodeId).collect(),
             ring: VecDeque::new(),
             play,
+            metadata_ms: 10,
             printed: String::new(),
             ended: Vec::new(),
             killed: 0,
@@ -222,7 +225,7 @@ impl Cluster {
         match output {
             Output::Run(run) => {
                 let plays = if run.action == "metadata" {
-                    Some((End::Exited(0), 10))
+                    Some((End::Exited(0), self.metadata_ms))
                 } else {
                     (self.play)(&name(id), &run)
                 };
