@@ -238,8 +238,9 @@ impl Drop for Client {
         for ring in [&self.request, &self.response, &self.event] {
             ring.release();
         }
-        // A killed server leaves its files behind, so the client removes them.
-        if !self.is_connected() && self.server.pid > 1 && !sys::signal::process_exists(self.server.pid) {
+        // A killed server leaves its files behind, so the client removes them. Its process may not have been reaped yet,
+        // so only the socket tells that it has gone.
+        if self.server_gone() {
             for path in &self.paths {
                 for suffix in ["header", "data"] {
                     let _ = std::fs::remove_file(format!("{path}-{suffix}"));
@@ -290,5 +291,35 @@ fn read_reply(name: &str, socket: &OwnedFd) -> Result<Reply, ConnectError> {
     match Reply::decode(&reply) {
         Ok(Some(reply)) => Ok(reply),
         _ => Err(protocol("unexpected first message")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Shutdown;
+    use std::os::unix::net::UnixStream;
+    use std::path::Path;
+
+    use super::*;
+    use crate::{Server, ServerOptions};
+
+    #[test]
+    fn files_are_removed_after_a_hangup_although_the_process_of_the_server_exists() {
+        let name = format!("relevo-qb-hangup-{}", std::process::id());
+        let mut server = Server::bind(&name, ServerOptions::new(8192)).unwrap();
+        let connecting = std::thread::spawn(move || Client::connect(&name, 8192).unwrap());
+        while !connecting.is_finished() {
+            server.dispatch();
+            std::thread::sleep(Duration::from_millis(1));
+        }
+
+        let client = connecting.join().unwrap();
+        let directory = Path::new(&client.paths[0]).parent().unwrap().to_path_buf();
+        assert!(directory.exists());
+
+        // The server is no longer dispatched, so it removes nothing.
+        UnixStream::from(client.socket.try_clone().unwrap()).shutdown(Shutdown::Both).unwrap();
+        drop(client);
+        assert!(!directory.exists());
     }
 }

@@ -114,11 +114,6 @@ pub fn kill_all_others(signal: i32) -> Result<()> {
     check(unsafe { libc::kill(-1, signal) }).map(drop)
 }
 
-/// True while a process with this id exists (a zombie too).
-pub fn process_exists(pid: i32) -> bool {
-    !matches!(kill(pid, 0), Err(Errno::SRCH | Errno::INVAL))
-}
-
 /// The C library's description of a signal, such as "Killed".
 pub fn description(signal: i32) -> String {
     // SAFETY: plain call; the result is a static or thread-local string.
