@@ -16,6 +16,11 @@ use crate::request::Sender;
 /// Maximum history entries; beyond this, the older half is dropped.
 const MAX_KEPT: usize = 500;
 
+/// The result of a duplicate is not broadcast, so it would stay pending on any other node.
+fn is_shared(op: &Operation) -> bool {
+    op.state != State::Duplicate
+}
+
 impl Fencer {
     /// The history as a client receives it.
     #[must_use]
@@ -65,7 +70,7 @@ impl Fencer {
         }
 
         if !self.is_own(peer) {
-            self.merge_history(now, named(message, "st_history"));
+            self.merge_history(now, peer, named(message, "st_history"));
         }
         self.notify("st_notify_history_synced", &Outcome::success(), None);
     }
@@ -86,7 +91,7 @@ impl Fencer {
     }
 
     pub(crate) fn share_history(&mut self) {
-        let history = self.history(None, |_| true);
+        let history = self.history(None, is_shared);
         self.tell_history(Some(history), options::BROADCAST | options::DISCARD_REPLY, None);
     }
 
@@ -168,7 +173,7 @@ impl Fencer {
     }
 
     /// Merges a peer's history, and sends it the entries that it lacks.
-    fn merge_history(&mut self, now: Now, history: Option<Element<'_>>) {
+    fn merge_history(&mut self, now: Now, peer: &str, history: Option<Element<'_>>) {
         let is_answer = history.is_some_and(|h| matches!(h.attr("st_differential"), Some("true" | "1")));
         let mut seen = BTreeMap::new();
         let mut has_changed = false;
@@ -180,8 +185,7 @@ impl Fencer {
                 known.is_survived = true;
                 has_changed = true;
             }
-            let known = self.operations.get(&op.id);
-            if known.is_some_and(|known| known.state.is_over() || !op.state.is_over() || known.is_ours) {
+            if !self.adopts(peer, &op) {
                 continue;
             }
             has_changed = true;
@@ -193,8 +197,13 @@ impl Fencer {
                 op.completed = now.wall;
                 self.broadcast(&op);
             }
+
             op.is_told = op.state.is_over();
-            self.operations.insert(op.id.clone(), op);
+            if let Some(replaced) = self.operations.insert(op.id.clone(), op.clone()) {
+                for duplicate in replaced.duplicates {
+                    self.conclude(now, &duplicate, op.outcome.clone(), op.delegate.as_deref());
+                }
+            }
         }
         if has_changed {
             self.trim_history();
@@ -203,13 +212,28 @@ impl Fencer {
         if !is_answer {
             let missing =
                 |op: &Operation| seen.get(&op.id).is_none_or(|is_over| !is_over && op.state.is_over());
-            let mut more = self.history(None, missing);
+            let mut more = self.history(None, |op| is_shared(op) && missing(op));
             let root = more.root();
             if more.first_child(root).is_some() {
                 more.set_attr(root, "st_differential", "true");
                 self.tell_history(Some(more), options::BROADCAST | options::DISCARD_REPLY, None);
             }
         }
+    }
+
+    /// Whether an entry of a peer's history replaces what this node knows (FC2.4).
+    fn adopts(&self, peer: &str, entry: &Operation) -> bool {
+        let Some(known) = self.operations.get(&entry.id) else {
+            return is_shared(entry) || self.is_own(&entry.originator);
+        };
+        if known.state.is_over() || !entry.state.is_over() || known.is_ours {
+            return false;
+        }
+
+        // A peer that was apart from the coordinator only assumes a failure. A node that has stayed with the coordinator since
+        // the query gets the real result.
+        let has_seen_query = known.created_ms > 0;
+        !has_seen_query || peer.eq_ignore_ascii_case(&known.originator)
     }
 
     fn read_entry(now: Now, entry: Element<'_>) -> Option<Operation> {

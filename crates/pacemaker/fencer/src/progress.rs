@@ -128,7 +128,7 @@ impl Fencer {
         let target = op.target.clone();
         if op.awaits_watchdog {
             op.awaits_watchdog = false;
-            return self.watchdog_expired(id, &target);
+            return self.watchdog_expired(now, id, &target);
         }
 
         let worker = op.worker.clone().unwrap_or_default();
@@ -140,9 +140,11 @@ impl Fencer {
         self.pursue(now, id);
     }
 
-    fn watchdog_expired(&mut self, id: &str, target: &str) {
-        // A node that is still a member has not reset itself, so recovering its resources would run them twice.
-        if self.is_member(target) {
+    fn watchdog_expired(&mut self, now: Now, id: &str, target: &str) {
+        // A node that is still a member has not reset itself, so recovering its resources would run them twice. One that was
+        // back during the wait may have fed its watchdog until it left again.
+        let began_ms = now.ms.saturating_sub(self.settings.watchdog_ms);
+        if self.is_member(target) || self.has_come_since(target, began_ms) {
             return self
                 .expire(id, Outcome::error(OpStatus::Timeout, format!("{target} did not self-fence")));
         }

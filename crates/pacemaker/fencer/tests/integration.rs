@@ -4,5 +4,6 @@
 
 mod common;
 mod fencing;
+mod membership;
 mod metadata;
 mod unfencing;

@@ -1,0 +1,91 @@
+//! Nodes that join or leave while a fencing is pending.
+
+use base::NodeId;
+use fencer::{Configuration, End, Settings};
+
+use crate::common::Cluster;
+
+const N1: NodeId = NodeId(1);
+const N2: NodeId = NodeId(2);
+const N3: NodeId = NodeId(3);
+const N4: NodeId = NodeId(4);
+
+/// Four nodes with a device that takes 5 s, of which the last is lost.
+fn with_slow_device() -> Cluster {
+    let mut cluster = Cluster::new(4, Box::new(|_, _| Some((End::Exited(0), 5_000))));
+    cluster.configure(&[("f", &[("pcmk_host_list", "n4")])], "");
+    cluster.lose(N4);
+    cluster
+}
+
+/// FC7.5.
+#[test]
+fn a_wait_for_the_watchdog_does_not_count_if_the_target_was_back() {
+    let mut cluster = Cluster::new(3, Box::new(|_, _| None));
+    let now = cluster.now();
+    for node in cluster.nodes.values_mut() {
+        let settings = Settings { watchdog_ms: 20_000, ..Settings::default() };
+        node.core.handle_configuration(now, Configuration { settings, ..Configuration::default() });
+    }
+    cluster.lose(N3);
+    cluster.fence(N1, "dc", "n3", "reboot", 60);
+
+    cluster.run(4_000);
+    cluster.rejoin(N3);
+    cluster.run(15_000);
+    cluster.lose(N3);
+    cluster.run(1_000);
+    assert_eq!(cluster.heard(N1, "n3"), [false], "the target was running a second ago");
+
+    cluster.fence(N1, "dc", "n3", "reboot", 60);
+    cluster.run(20_000);
+    assert_eq!(cluster.heard(N1, "n3"), [false, true]);
+}
+
+/// FC2.4.
+#[test]
+fn a_duplicate_does_not_stay_pending_on_a_node_that_has_joined() {
+    let mut cluster = with_slow_device();
+    cluster.lose(N3);
+    cluster.fence(N1, "admin", "n4", "reboot", 60);
+    cluster.fence(N1, "dc", "n4", "reboot", 60);
+
+    cluster.join(N3);
+    assert_eq!(cluster.nodes[&N3].core.pending_targets().next(), Some("n4"));
+
+    cluster.run(5_000);
+    assert_eq!(cluster.heard(N1, "n4"), [true, true]);
+    assert_eq!(cluster.nodes[&N3].core.pending_targets().next(), None);
+}
+
+/// FC2.4: the node that was apart has failed the operation by FC9.3, and brings that result with its history.
+#[test]
+fn an_assumed_failure_does_not_hide_the_real_result() {
+    let mut cluster = with_slow_device();
+    cluster.fence(N1, "admin", "n4", "reboot", 60);
+    cluster.fence(N2, "dc", "n4", "reboot", 60);
+
+    cluster.lose(N3);
+    cluster.rejoin(N3);
+    cluster.run(10_000);
+
+    assert_eq!(cluster.heard(N2, "n4"), [true, true]);
+    assert_eq!(cluster.nodes[&N2].core.pending_targets().next(), None);
+}
+
+/// FC2.4: the second node knows the original only from a history.
+#[test]
+fn a_duplicate_ends_when_a_history_ends_its_original() {
+    let mut cluster = with_slow_device();
+    cluster.lose(N2);
+    cluster.fence(N1, "admin", "n4", "reboot", 60);
+    cluster.join(N2);
+    cluster.fence(N2, "dc", "n4", "reboot", 60);
+    assert!(cluster.logged(N2, "Merging fencing action"));
+
+    cluster.lose(N3);
+    cluster.rejoin(N3);
+    cluster.run(10_000);
+
+    assert_eq!(cluster.nodes[&N2].core.pending_targets().next(), None);
+}
