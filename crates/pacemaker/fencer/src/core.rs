@@ -129,6 +129,8 @@ pub struct Fencer {
     incarnations: Incarnations,
     /// When this fencer joined the others for the first time, in ms.
     born_ms: Option<u64>,
+    /// This node has no connection to Corosync any more.
+    pub(crate) is_isolated: bool,
     /// When each departed node left, in seconds since the epoch.
     pub(crate) left_s: BTreeMap<NodeId, i64>,
     pub(crate) settings: Settings,
@@ -162,6 +164,7 @@ impl Fencer {
             members: BTreeSet::new(),
             incarnations: Incarnations::default(),
             born_ms: None,
+            is_isolated: false,
             left_s: BTreeMap::new(),
             settings: Settings::default(),
             devices: BTreeMap::new(),
@@ -231,6 +234,11 @@ impl Fencer {
         if had.iter().any(|id| !ids.contains(id)) {
             self.peers_left(now);
         }
+    }
+
+    /// This node has lost Corosync or has left the cluster, and starts no further fencing action (FC8.9).
+    pub fn handle_isolation(&mut self) {
+        self.is_isolated = true;
     }
 
     /// Handles a message from any node's fencer, including this one.

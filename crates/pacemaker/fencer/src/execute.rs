@@ -338,6 +338,12 @@ impl Fencer {
     fn try_agent(&mut self, now: Now, key: u64) {
         let run = self.next_key();
         let Some(command) = self.commands.get_mut(&key) else { return };
+        // The target may be the node that is taking over this one's resources.
+        if self.is_isolated && is_fencing(&command.action) {
+            let outcome = Outcome::error(OpStatus::Cancelled, "this node is no longer in the cluster");
+            return self.finish(now, key, outcome, 0);
+        }
+
         let device = command.device.clone();
         let timeout_ms = command.timeout_s.unsigned_abs() * 1000;
         let agent =

@@ -25,6 +25,14 @@ fn faults_during_a_fencing_do_no_harm() {
     assert!(run_all(0, 4, run).iter().any(|report| report.shots > 0), "no node was fenced");
 }
 
+/// In these, a node learns of its own fencing while the news of its rejoin is still queued.
+#[test]
+fn a_node_that_was_reported_as_fenced_stops_although_it_has_just_rejoined() {
+    for seed in [741, cluster_sim::STATEFUL_SEEDS + 189] {
+        cluster_sim::run_cluster(seed, None).unwrap();
+    }
+}
+
 #[test]
 fn each_fault_is_one_incident_with_the_right_trigger() {
     let reports = run_all(0, SEEDS / 2, cluster_sim::run_incidents);

@@ -25,6 +25,13 @@ impl Pacemaker {
     /// Handles an input. Its effects are returned by [`Pacemaker::poll_output`].
     pub fn handle(&mut self, now: Now, input: Input) {
         match input {
+            // These were queued before the daemon left the cluster. With its peers back, it would wait for them instead of
+            // stopping its resources.
+            Input::Membership { .. }
+            | Input::Members { .. }
+            | Input::Message { .. }
+            | Input::Unreadable { .. }
+                if self.gives_up() => {}
             Input::SavedStatus(saved) => {
                 self.begin(now);
                 self.restart.inherit_status(&mut self.shared, saved);

@@ -105,6 +105,7 @@ impl Pacemaker {
     pub(super) fn handle_corosync_gone(&mut self, now: Now) {
         self.begin(now);
         self.shared.outbox.results().forget_sent();
+        self.fences.handle_isolation();
         if self.alone.is_none() {
             self.restart.hold_results();
             self.alone = Some(CorosyncLoss::waiting_from(now.ms));
@@ -159,6 +160,7 @@ impl Pacemaker {
     pub(super) fn handle_corosync_lost(&mut self, now: Now) {
         self.begin(now);
         self.shared.outbox.results().forget_sent();
+        self.fences.handle_isolation();
         let alone = self.alone.get_or_insert_default();
         alone.end_wait();
         let held = alone.take_held();

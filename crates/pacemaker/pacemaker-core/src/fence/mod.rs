@@ -143,6 +143,10 @@ impl Fences {
         self.report_failures_now();
     }
 
+    pub fn handle_isolation(&mut self) {
+        self.service.core.handle_isolation();
+    }
+
     pub fn handle_timeout(&mut self, cx: &mut Context<'_>) {
         self.service.core.handle_timeout(cx.now.of_fencer());
         self.fence_requests_timeout(cx);
