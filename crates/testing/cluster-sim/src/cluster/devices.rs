@@ -276,7 +276,7 @@ impl Cluster {
         if let Some(target) = off {
             self.tell(format!("{}: the device says that {} is off", name(id), name(target)));
             self.checks.has_returned(target);
-            self.note_down(target, id);
+            self.note_device_success(target, id);
         }
         self.with(id, Input::FenceAgentEnd { run, ended });
         self.wake(id);

@@ -319,8 +319,10 @@ impl Cluster {
 
     pub(super) fn send(&mut self, id: NodeId, group: Group, to: Option<String>, text: String) {
         let life = self.hosts.get(&id).map_or(0, |host| host.life);
-        if let Some(to) = to.as_deref().filter(|_| group == Group::Controller) {
-            self.note_action(to, &text);
+        match (group, to.as_deref()) {
+            (Group::Controller, Some(to)) => self.note_action(to, &text),
+            (Group::Fencer, Some(to)) => self.note_fence_order(id, to, &text),
+            _ => {}
         }
         let number = self.messages.len() as u64;
         self.messages.push(Posted { from: id, to, content: None, text });

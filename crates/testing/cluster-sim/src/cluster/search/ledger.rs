@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
+use xml::Document;
 
 use crate::cluster::Cluster;
-use crate::cluster::configuration::name;
+use crate::cluster::configuration::{name, number};
 
 /// What has happened to a node since it was last a healthy member of a settled cluster.
 #[derive(Debug)]
@@ -22,6 +23,8 @@ pub(in crate::cluster) struct Ledger {
     records: BTreeMap<NodeId, Record>,
     /// Nodes that the administrator has asked to fence.
     requested: BTreeSet<NodeId>,
+    /// The node that last ordered an executor to fence a target, by executor and target.
+    coordinators: BTreeMap<(NodeId, NodeId), NodeId>,
 }
 
 impl Ledger {
@@ -66,6 +69,41 @@ impl Ledger {
 }
 
 impl Cluster {
+    /// Records the coordinator if a fencer's message orders a fencing.
+    pub(in crate::cluster) fn note_fence_order(&mut self, from: NodeId, to: &str, text: &str) {
+        let Some(ledger) = &mut self.ledger else { return };
+        let Ok(message) = Document::parse(text) else { return };
+        let root = message.root_element();
+
+        if root.name() == "stonith_command"
+            && root.attr("st_op") == Some("st_fence")
+            && let Some(executor) = number(to)
+            && let Some(target) = root.attr("st_target").and_then(number)
+        {
+            ledger.coordinators.insert((executor, target), from);
+        }
+    }
+
+    /// A device has told `executor` that the target is off.
+    pub(in crate::cluster) fn note_device_success(&mut self, target: NodeId, executor: NodeId) {
+        let Some(ledger) = &self.ledger else { return };
+
+        // The executor tells only the coordinator, which may have departed or be the device's next target.
+        let coordinator = ledger.coordinators.get(&(executor, target)).filter(|id| **id != executor);
+        let is_unheard =
+            coordinator.is_some_and(|id| ledger.records.contains_key(id) || ledger.requested.contains(id));
+
+        // A node that is apart returns with its doubt, which beats the evidence (docs/internals/safety.md).
+        let is_doubted = self
+            .hosts
+            .keys()
+            .any(|id| *id != target && self.has_daemon(*id) && !self.can_reach(executor, *id));
+
+        if !is_unheard && !is_doubted {
+            self.note_down(target, executor);
+        }
+    }
+
     /// `reporter` tells its partition that a node has stopped cleanly, was fenced or is confirmed down.
     pub(in crate::cluster) fn note_down(&mut self, id: NodeId, reporter: NodeId) {
         // Upstream may fence a remote node again when a new connection fails.
