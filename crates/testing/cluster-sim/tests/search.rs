@@ -46,3 +46,9 @@ fn earlier_faults_do_not_affect_later_recoveries() {
         assert!(fencings > 0, "no node was fenced with seed {seed}");
     }
 }
+
+/// In this history, a peer keeps the unconfirmed promotion score of a node until that node has been fenced and has booted.
+#[test]
+fn a_node_can_be_promoted_after_it_was_fenced_for_a_crash_loop() {
+    assert!(cluster_sim::run_history(13).unwrap() > 0);
+}

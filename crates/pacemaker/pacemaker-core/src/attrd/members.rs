@@ -188,7 +188,9 @@ impl Attrd {
                 self.apply(context, from, &entry, source);
             } else if !context.is_own_node(&entry.node) {
                 self.apply(context, from, &entry, Source::Peer);
-            } else if !marked.contains(&subject(&entry)) && marked_name(&entry.name).is_none() {
+            } else if marked.contains(&subject(&entry)) {
+                corrections.extend(self.disown(entry));
+            } else if marked_name(&entry.name).is_none() {
                 corrections.extend(self.receive_own_value(context, from, entry));
             }
         }
@@ -209,6 +211,14 @@ impl Attrd {
         if !outdated.is_empty() {
             entries.retain(|entry| !outdated.contains(&subject(entry)));
         }
+    }
+
+    /// Deletes an unconfirmed value, or its mark, that another node has kept from an earlier incarnation of this one. Only the
+    /// owner removes a mark, so it would bar this node's promotion for ever.
+    fn disown(&self, entry: Update) -> Option<Update> {
+        let (node, name) = subject(&entry);
+        (!self.has_entry(&node, &name) && !self.is_marked(&node, &name))
+            .then_some(Update { value: None, ..entry })
     }
 
     /// Handles another node's copy of one of our values. Returns the entries that correct the other nodes.
