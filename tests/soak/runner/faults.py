@@ -31,6 +31,7 @@ PROCESS_NAMES = {
     "remoted": "pacemaker-remot",
 }
 INSTANT = (0,)
+RING_ID = "$(corosync-quorumtool -s | awk '/^Ring ID:/ {print $3}')"
 RAISE_ADMIN_EPOCH = """cibadmin --modify --xml-text '<cib admin_epoch="admin_epoch++"/>'"""
 
 serial = itertools.count()
@@ -364,7 +365,13 @@ def writes(cluster: Cluster, _node: str) -> Fault:
 
     def write(node: str) -> None:
         name = f"write-{next(serial)}"
-        if cluster.on(node, f"{in_majority} && crm_attribute -t rsc_defaults -n {name} -v 1 && {confirm}").ok:
+        attribute = f"crm_attribute -t rsc_defaults -n {name}"
+        script = f"{in_majority} && {attribute} -v 1 && {confirm}"
+        if raises:
+            # If the minority has returned meanwhile, its copy may have won before the raises.
+            script = f'ring={RING_ID} && {script} && {{ [ "$ring" = "{RING_ID}" ] || {attribute} --query; }}'
+
+        if cluster.on(node, script).ok:
             cluster.ledger.note(f"{node} acknowledged {name}")
             cluster.acknowledged.append(name)
 
