@@ -151,6 +151,8 @@ fn agent_environment_and_output() {
     assert!(log.contains("error output [ ocf-exit-reason:hyperdrive quota reached ]"), "{log}");
     c.ok("nodo1", "pcs resource update db op monitor interval=1s OCF_CHECK_LEVEL=0");
     c.ok("nodo1", "pcs resource cleanup db");
+    // A recovery that is still in progress would start the resource with the new value, and leave nothing to reload.
+    c.ok("nodo1", "crm_resource --wait");
     c.ok("nodo1", "pcs resource update db fake=other");
     c.until("it is reloaded", |c| {
         c.everywhere(&format!("cat {LOG}")).contains("ERROR: Reloading db (agent)")
