@@ -144,9 +144,14 @@ impl Fencer {
         // A node that is still a member has not reset itself, so recovering its resources would run them twice. One that was
         // back during the wait may have fed its watchdog until it left again.
         let began_ms = now.ms.saturating_sub(self.settings.watchdog_ms);
-        if self.is_member(target) || self.has_come_since(target, began_ms) {
-            return self
-                .expire(id, Outcome::error(OpStatus::Timeout, format!("{target} did not self-fence")));
+        let has_rejoined = self.has_come_since(target, began_ms);
+        if self.is_member(target) || has_rejoined {
+            let reason = if has_rejoined {
+                format!("{target} rejoined during the wait for its watchdog, and may still be running")
+            } else {
+                format!("{target} did not self-fence")
+            };
+            return self.expire(id, Outcome::error(OpStatus::Timeout, reason));
         }
         self.log(Level::Notice, format!("Self-fencing by {target} assumed complete"));
         self.expire(id, Outcome::success());

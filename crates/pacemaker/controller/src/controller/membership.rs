@@ -266,10 +266,10 @@ impl Controller {
         self.step_down();
     }
 
-    /// Corosync exited and did not return in time. The other nodes will take over the local resources, so they are stopped;
+    /// This node has lost Corosync or has left it. The other nodes will take over the local resources, so they are stopped;
     /// [`Output::Exit`](crate::Output::Exit) follows.
     pub fn handle_corosync_lost(&mut self, env: &Env<'_>) {
-        self.cx.out.log("Corosync did not return in time: stopping all local resources");
+        self.cx.out.log("This node is no longer in the cluster: stopping all local resources");
         self.step_down();
         self.transitions.forget_waits(&mut self.cx);
 
@@ -279,7 +279,7 @@ impl Controller {
         self.final_stop = Some(FinalStop::begin());
         self.cx.timers.stop(Timer::StopRetry);
 
-        self.request_transition("Corosync connection lost");
+        self.request_transition("This node left the cluster");
         self.progress(env);
     }
 

@@ -145,6 +145,7 @@ impl Pacemaker {
     /// Corosync has not returned in time.
     pub(super) fn end_wait_for_corosync(&mut self) {
         let Some(reason) = self.reason_to_leave_resources() else {
+            self.shared.log.notice("pacemaker-controld", "Corosync did not return in time");
             return self.handle_corosync_lost(self.shared.now);
         };
         let text = format!(
