@@ -226,14 +226,22 @@ impl Fencer {
         let Some(known) = self.operations.get(&entry.id) else {
             return is_shared(entry) || self.is_own(&entry.originator);
         };
-        if known.state.is_over() || !entry.state.is_over() || known.is_ours {
+        if known.is_ours {
             return false;
         }
 
-        // A peer that was apart from the coordinator only assumes a failure. A node that has stayed with the coordinator since
-        // the query gets the real result.
+        // A peer that was apart from the coordinator only assumes a failure. Its history may arrive before or after the
+        // coordinator's, and must not hide the real result in either case.
         let has_seen_query = known.created_ms > 0;
-        !has_seen_query || peer.eq_ignore_ascii_case(&known.originator)
+        let is_from_coordinator = peer.eq_ignore_ascii_case(&known.originator);
+        if known.state.is_over() {
+            let continues = is_from_coordinator && !entry.state.is_over() && is_shared(entry);
+            return continues && known.state == State::Failed && !has_seen_query;
+        }
+
+        let awaits_coordinator =
+            has_seen_query || (entry.state == State::Failed && self.is_member(&known.originator));
+        entry.state.is_over() && (is_from_coordinator || !awaits_coordinator)
     }
 
     fn read_entry(now: Now, entry: Element<'_>) -> Option<Operation> {

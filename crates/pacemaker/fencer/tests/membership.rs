@@ -36,6 +36,7 @@ fn a_wait_for_the_watchdog_does_not_count_if_the_target_was_back() {
     cluster.lose(N3);
     cluster.run(1_000);
     assert_eq!(cluster.heard(N1, "n3"), [false], "the target was running a second ago");
+    assert!(cluster.logged(N1, "n3 rejoined during the wait"));
 
     cluster.fence(N1, "dc", "n3", "reboot", 60);
     cluster.run(20_000);
@@ -75,7 +76,7 @@ fn an_assumed_failure_does_not_hide_the_real_result() {
 
 /// FC2.4: the second node knows the original only from a history.
 #[test]
-fn a_duplicate_ends_when_a_history_ends_its_original() {
+fn a_node_that_has_joined_ignores_an_assumed_failure() {
     let mut cluster = with_slow_device();
     cluster.lose(N2);
     cluster.fence(N1, "admin", "n4", "reboot", 60);
@@ -87,5 +88,39 @@ fn a_duplicate_ends_when_a_history_ends_its_original() {
     cluster.rejoin(N3);
     cluster.run(10_000);
 
+    assert_eq!(cluster.heard(N2, "n4"), [true, true]);
+    assert_eq!(cluster.nodes[&N2].core.pending_targets().next(), None);
+}
+
+/// FC2.4: the assumed failure reaches the node that has booted before the coordinator's entry does.
+#[test]
+fn the_coordinator_corrects_an_assumed_failure_from_a_history() {
+    let mut cluster = with_slow_device();
+    cluster.lose(N2);
+    cluster.lose(N1);
+    cluster.fence(N3, "admin", "n4", "reboot", 60);
+    cluster.join(N1);
+    cluster.lose(N1);
+    cluster.rejoin(N1);
+
+    cluster.join(N2);
+    cluster.run(10_000);
+
+    assert_eq!(cluster.heard(N2, "n4"), [true]);
+}
+
+/// FC2.4: the second node misses the broadcast, and gets the result in the exchange at the next join.
+#[test]
+fn a_duplicate_ends_when_a_history_ends_its_original() {
+    let mut cluster = with_slow_device();
+    cluster.fence(N1, "admin", "n4", "reboot", 60);
+    cluster.fence(N2, "dc", "n4", "reboot", 60);
+    cluster.lose(N2);
+    cluster.run(10_000);
+
+    cluster.alive.insert(N2);
+    cluster.join(N4);
+
+    assert_eq!(cluster.heard(N2, "n4"), [true]);
     assert_eq!(cluster.nodes[&N2].core.pending_targets().next(), None);
 }
