@@ -16,11 +16,6 @@ use crate::request::Sender;
 /// Maximum history entries; beyond this, the older half is dropped.
 const MAX_KEPT: usize = 500;
 
-/// The result of a duplicate is not broadcast, so it would stay pending on any other node.
-fn is_shared(op: &Operation) -> bool {
-    op.state != State::Duplicate
-}
-
 impl Fencer {
     /// The history as a client receives it.
     #[must_use]
@@ -90,8 +85,20 @@ impl Fencer {
         self.notify("st_notify_history", &Outcome::success(), None);
     }
 
+    /// Whether an entry belongs in the exchange of histories (FC2.4).
+    fn is_shared(&self, op: &Operation) -> bool {
+        // A peer that has missed a whole incarnation of the target would take the result for the fencing of that one.
+        let is_outdated = op.is_ours
+            && !op.state.is_over()
+            && !self.is_member(&op.target)
+            && self.has_restarted_since(&op.target, op.created_ms);
+
+        // The result of a duplicate is not broadcast, so it would stay pending on any other node.
+        op.state != State::Duplicate && !is_outdated
+    }
+
     pub(crate) fn share_history(&mut self) {
-        let history = self.history(None, is_shared);
+        let history = self.history(None, |op| self.is_shared(op));
         self.tell_history(Some(history), options::BROADCAST | options::DISCARD_REPLY, None);
     }
 
@@ -199,6 +206,7 @@ impl Fencer {
             }
 
             op.is_told = op.state.is_over();
+            op.created_ms = self.operations.get(&op.id).map_or(0, |known| known.created_ms);
             if let Some(replaced) = self.operations.insert(op.id.clone(), op.clone()) {
                 for duplicate in replaced.duplicates {
                     self.conclude(now, &duplicate, op.outcome.clone(), op.delegate.as_deref());
@@ -212,7 +220,7 @@ impl Fencer {
         if !is_answer {
             let missing =
                 |op: &Operation| seen.get(&op.id).is_none_or(|is_over| !is_over && op.state.is_over());
-            let mut more = self.history(None, |op| is_shared(op) && missing(op));
+            let mut more = self.history(None, |op| self.is_shared(op) && missing(op));
             let root = more.root();
             if more.first_child(root).is_some() {
                 more.set_attr(root, "st_differential", "true");
@@ -224,21 +232,21 @@ impl Fencer {
     /// Whether an entry of a peer's history replaces what this node knows (FC2.4).
     fn adopts(&self, peer: &str, entry: &Operation) -> bool {
         let Some(known) = self.operations.get(&entry.id) else {
-            return is_shared(entry) || self.is_own(&entry.originator);
+            return self.is_shared(entry) || self.is_own(&entry.originator);
         };
         if known.is_ours {
             return false;
         }
 
-        // A peer that was apart from the coordinator only assumes a failure. Its history may arrive before or after the
-        // coordinator's, and must not hide the real result in either case.
-        let has_seen_query = known.created_ms > 0;
+        // A node that was apart from the coordinator only assumes a failure. Neither this node's assumption nor a peer's
+        // may hide the real result.
         let is_from_coordinator = peer.eq_ignore_ascii_case(&known.originator);
         if known.state.is_over() {
-            let continues = is_from_coordinator && !entry.state.is_over() && is_shared(entry);
-            return continues && known.state == State::Failed && !has_seen_query;
+            let is_correction = known.state == State::Failed && entry.state != State::Failed;
+            return is_from_coordinator && is_correction && self.is_shared(entry);
         }
 
+        let has_seen_query = known.created_ms > 0;
         let awaits_coordinator =
             has_seen_query || (entry.state == State::Failed && self.is_member(&known.originator));
         entry.state.is_over() && (is_from_coordinator || !awaits_coordinator)

@@ -124,3 +124,39 @@ fn a_duplicate_ends_when_a_history_ends_its_original() {
     assert_eq!(cluster.heard(N2, "n4"), [true]);
     assert_eq!(cluster.nodes[&N2].core.pending_targets().next(), None);
 }
+
+/// FC2.4: Pacemaker also runs the agent once in this case.
+#[test]
+fn a_node_that_was_apart_waits_for_the_fencing_in_progress() {
+    let mut cluster = with_slow_device();
+    cluster.fence(N1, "admin", "n4", "reboot", 60);
+    cluster.lose(N3);
+    cluster.run(3_000);
+    cluster.rejoin(N3);
+
+    cluster.fence(N3, "dc", "n4", "reboot", 60);
+    cluster.run(2_000);
+
+    assert_eq!(cluster.heard(N3, "n4"), [false, true, true]);
+    assert_eq!(cluster.nodes[&N3].core.pending_targets().next(), None);
+}
+
+/// FC2.4: the result says nothing about an incarnation that came and went while the third node was apart.
+#[test]
+fn a_node_that_was_apart_does_not_wait_for_the_fencing_of_an_earlier_boot() {
+    let mut cluster = with_slow_device();
+    cluster.fence(N1, "admin", "n4", "reboot", 60);
+    cluster.lose(N3);
+    cluster.run(2_000);
+    cluster.join(N4);
+    cluster.run(1_000);
+    cluster.lose(N4);
+    cluster.rejoin(N3);
+
+    cluster.fence(N3, "dc", "n4", "reboot", 60);
+    cluster.run(2_000);
+    assert_eq!(cluster.heard(N3, "n4"), [false]);
+
+    cluster.run(10_000);
+    assert_eq!(cluster.heard(N3, "n4"), [false, true]);
+}
