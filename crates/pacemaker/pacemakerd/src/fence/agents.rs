@@ -133,6 +133,16 @@ impl Agents {
     }
 }
 
+/// No later daemon knows of these agents or enforces their timeouts, so one could power off a node that has rejoined and
+/// runs resources again. A daemon that is killed relies on [`Spawn::ends_with_parent`] instead.
+impl Drop for Agents {
+    fn drop(&mut self) {
+        for entry in self.running.values() {
+            let _ = entry.child.signal_group(SIGKILL);
+        }
+    }
+}
+
 fn command(order: &Run, surroundings: &[(&'static str, String)]) -> Result<Spawn, End> {
     let (mut program, mut input) = (order.agent.as_str(), order.input.clone());
     if glue::is_plugin(program) {
@@ -155,6 +165,7 @@ fn command(order: &Run, surroundings: &[(&'static str, String)]) -> Result<Spawn
     }
     spawn.stdin = Some(lines.into_bytes());
     spawn.output_limit_bytes = OUTPUT_LIMIT_BYTES;
+    spawn.ends_with_parent = true;
     Ok(spawn)
 }
 
