@@ -258,10 +258,14 @@ pub(crate) fn self_fence_if_configured(cx: &mut Context<'_>) {
 
 /// This node was reported as fenced. The others are taking over its resources, so they must stop here immediately.
 fn handle_own_fencing(cx: &mut Context<'_>, by: &str) {
+    let advice = if by == fencer::MANUAL_DELEGATE {
+        "An administrator confirmed that this node was off. Check its data"
+    } else {
+        "Check that the fence device really powers off this node"
+    };
     let text = format!(
         "We were allegedly just fenced by {by}, but are still running: stopping local resources \
-             and exiting, because other nodes will recover them. Check that the fence device really \
-             powers off this node, then run: pcs cluster start"
+             and exiting, because other nodes will recover them. {advice}, then run: pcs cluster start"
     );
     cx.log.error("pacemaker-controld", &text);
     self_fence_if_configured(cx);

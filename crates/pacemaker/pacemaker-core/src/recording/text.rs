@@ -204,7 +204,7 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
         Input::SupervisorRestarted => "the supervisor was restarted".into(),
         Input::ShutdownRequest => "shutdown is requested".into(),
         Input::CorosyncGone => "the Corosync connection is lost".into(),
-        Input::CorosyncLost => "Corosync did not return".into(),
+        Input::CorosyncLost => "this node left the cluster".into(),
     };
     Some(text)
 }
