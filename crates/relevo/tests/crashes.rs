@@ -229,27 +229,35 @@ fn an_agent_that_could_not_be_recorded_ends_with_the_controller() {
 }
 
 #[test]
-fn a_fence_agent_ends_with_the_fencer_that_started_it() {
+fn a_fence_agent_is_killed_after_a_crash_but_outlives_a_clean_stop() {
     const HANGING: &str = r#"#!/bin/sh
 case "$* $(cat)" in
 *metadata*) echo '<resource-agent name="fence_hanging"><actions><action name="reboot"/></actions></resource-agent>' ;;
-*action=reboot*) echo $$ >/run/fencing; exec sleep 600 ;;
+*action=reboot*) sleep 600 & echo $! >/run/fencing; wait ;;
 esac"#;
     let Some(c) = cluster_with_agent("orphan", 2) else { return };
     c.everywhere(&format!(
         "cat >/usr/sbin/fence_hanging <<'END'\n{HANGING}\nEND\nchmod 755 /usr/sbin/fence_hanging"
     ));
 
-    for daemon in ["pacemaker-controld", "corosync"] {
+    let runs = |c: &Cluster| c.run("nodo1", "grep -qa sleep /proc/$(cat /run/fencing)/cmdline").0 == 0;
+    let begin_fencing = || {
         c.ok("nodo1", "stonith_admin -R plug -a fence_hanging -o pcmk_host_list=nodo2.example.com");
         c.ok("nodo1", "rm -f /run/fencing; stonith_admin -B nodo2.example.com >/dev/null 2>&1 & :");
-        let runs = |c: &Cluster| c.run("nodo1", "grep -qa sleep /proc/$(cat /run/fencing)/cmdline").0 == 0;
         c.until("the agent runs", runs);
+    };
 
+    for daemon in ["pacemaker-controld", "corosync"] {
+        begin_fencing();
         c.crash("nodo1", daemon);
         c.until("the agent is gone", |c| !runs(c));
         c.settle();
     }
+
+    // As upstream, so that a reboot does not end with the power off.
+    begin_fencing();
+    c.ok("nodo1", "pcs cluster stop --force");
+    assert!(runs(&c));
 }
 
 #[test]

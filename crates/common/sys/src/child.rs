@@ -52,8 +52,6 @@ pub struct Spawn {
     pub user: Option<(u32, u32)>,
     /// See [`Spawn::in_foreground`].
     pub is_foreground: bool,
-    /// The kernel kills the program, but not its children, when the thread that started it exits.
-    pub ends_with_parent: bool,
 }
 
 /// Default number of bytes kept of each stream.
@@ -130,10 +128,6 @@ impl Spawn {
             command.process_group(0);
         }
         reset_signals(&mut command);
-        if self.ends_with_parent {
-            // SAFETY: the closure runs between fork and exec and makes only one system call.
-            unsafe { command.pre_exec(|| Ok(signal::set_parent_death_signal(signal::SIGKILL)?)) };
-        }
         if self.clear_environment {
             command.env_clear();
         }

@@ -125,12 +125,6 @@ pub fn description(signal: i32) -> String {
     unsafe { std::ffi::CStr::from_ptr(text) }.to_string_lossy().into_owned()
 }
 
-/// Arranges for this process to receive `signal` when the thread that started it exits.
-pub fn set_parent_death_signal(signal: i32) -> Result<()> {
-    // SAFETY: plain call.
-    check(unsafe { libc::prctl(libc::PR_SET_PDEATHSIG, signal as libc::c_ulong) }).map(drop)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -291,6 +291,7 @@ impl Daemon {
     fn restore(&mut self, is_recent: bool) -> Vec<Ended> {
         let Inherited { attributes, status, resources } = self.saved.inherit(is_recent);
         let adopted = self.runner.adopt(&self.poller, &self.saved.agents(), attributes.is_some());
+        self.fence_agents.record_in(self.saved.agents());
         if let Some(status) = status {
             let unchanged_ring = self.heartbeat.ring().and_then(crate::node::members_of_ring);
             let absent_ms = self.heartbeat.absent_ms();

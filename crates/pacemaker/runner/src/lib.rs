@@ -7,7 +7,7 @@ pub mod command;
 pub mod holder;
 mod preparation;
 pub mod process;
-mod records;
+pub mod records;
 mod refusal;
 pub mod secrets;
 pub mod state_file;

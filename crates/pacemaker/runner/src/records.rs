@@ -24,18 +24,25 @@ pub(crate) struct Call {
 
 /// The files of one call.
 #[derive(Debug, Clone)]
-pub(crate) struct Record {
+pub struct Record {
     /// Their path without the extension.
-    pub stem: PathBuf,
+    pub(crate) stem: PathBuf,
 }
 
 impl Record {
-    pub fn new(directory: &Path, call_id: i32) -> Record {
+    pub(crate) fn new(directory: &Path, call_id: i32) -> Record {
         Record { stem: directory.join(call_id.to_string()) }
     }
 
+    /// Records a fence agent, so that the next daemon kills its process group as it does that of a monitor.
+    pub fn of_fence_agent(directory: &Path, pid: i32) -> std::io::Result<Record> {
+        let record = Record { stem: directory.join(format!("fence-{pid}")) };
+        record.write_call(pid, None)?;
+        Ok(record)
+    }
+
     /// All records in a directory, including incomplete ones.
-    pub fn all(directory: &Path) -> Vec<Record> {
+    pub(crate) fn all(directory: &Path) -> Vec<Record> {
         let files = fs::read_dir(directory).into_iter().flatten().flatten();
         let mut stems: Vec<PathBuf> = files.map(|file| file.path().with_extension("")).collect();
         stems.sort();
@@ -43,28 +50,28 @@ impl Record {
         stems.into_iter().map(|stem| Record { stem }).collect()
     }
 
-    pub fn write_call(&self, pid: i32, held: Option<InheritedAgent>) -> std::io::Result<()> {
+    pub(crate) fn write_call(&self, pid: i32, held: Option<InheritedAgent>) -> std::io::Result<()> {
         let process = Process::of(pid).ok_or(std::io::ErrorKind::NotFound)?;
         state_file::write_json(&self.stem.with_extension(CALL), &Call { process, held })
     }
 
-    pub fn call(&self) -> Option<Call> {
+    pub(crate) fn call(&self) -> Option<Call> {
         state_file::read_json(&self.stem.with_extension(CALL))
     }
 
-    pub fn write_agent(&self, agent: Process) -> std::io::Result<()> {
+    pub(crate) fn write_agent(&self, agent: Process) -> std::io::Result<()> {
         state_file::write_json(&self.stem.with_extension(AGENT), &agent)
     }
 
-    pub fn agent(&self) -> Option<Process> {
+    pub(crate) fn agent(&self) -> Option<Process> {
         state_file::read_json(&self.stem.with_extension(AGENT))
     }
 
-    pub fn write_exit(&self, exit: &crate::AgentExit) -> std::io::Result<()> {
+    pub(crate) fn write_exit(&self, exit: &crate::AgentExit) -> std::io::Result<()> {
         state_file::write_json(&self.stem.with_extension(EXIT), exit)
     }
 
-    pub fn exit(&self) -> Option<crate::AgentExit> {
+    pub(crate) fn exit(&self) -> Option<crate::AgentExit> {
         state_file::read_json(&self.stem.with_extension(EXIT))
     }
 

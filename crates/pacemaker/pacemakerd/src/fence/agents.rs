@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use agents::catalog::{AgentDirs, ResolveError};
 use agents::glue;
+use base::FenceAction;
 use fencer::{End, Ended, Run};
+use runner::records::Record;
 use runner::secrets;
 use sys::background::{JobEnd, Jobs};
 use sys::child::{Child, ChildExit, Spawn};
@@ -23,17 +25,27 @@ struct Running {
     child: Child,
     program: PathBuf,
     tokens: [u64; 3],
+    record: Option<Record>,
+}
+
+/// An agent that is ready to be started.
+#[derive(Debug)]
+struct Prepared {
+    spawn: Spawn,
+    /// The action is `on`, which does no harm if it completes after a crash.
+    is_unfencing: bool,
 }
 
 /// The running fence agents.
 #[derive(Debug)]
 pub struct Agents {
     /// Finding a plugin and reading secrets may hang on a mount. The run then times out, and another device or node is tried.
-    commands: Jobs<u64, Result<Spawn, End>>,
+    commands: Jobs<u64, Result<Prepared, End>>,
     running: BTreeMap<u64, Running>,
     tokens: BTreeMap<u64, u64>,
     next_token: u64,
     surroundings: Vec<(&'static str, String)>,
+    records: Option<PathBuf>,
 }
 
 impl Agents {
@@ -44,7 +56,14 @@ impl Agents {
             tokens: BTreeMap::new(),
             next_token: TOKEN + 1,
             surroundings,
+            records: None,
         })
+    }
+
+    /// Records agents in this directory, so that the next daemon kills them. That daemon does not know their operations
+    /// or timeouts, so an agent could otherwise power off a node that has rejoined and runs resources again.
+    pub fn record_in(&mut self, directory: PathBuf) {
+        self.records = Some(directory);
     }
 
     /// Starts an agent; returns a result immediately if that is impossible.
@@ -63,7 +82,7 @@ impl Agents {
         let mut ended = Vec::new();
         for (run, end) in self.commands.take() {
             let launched = match end {
-                JobEnd::Done(spawn) => spawn.and_then(|spawn| self.launch(poller, run, spawn)),
+                JobEnd::Done(agent) => agent.and_then(|agent| self.launch(poller, run, agent)),
                 JobEnd::Cancelled => Err(End::Signal(SIGKILL)),
             };
             if let Err(end) = launched {
@@ -73,8 +92,14 @@ impl Agents {
         ended
     }
 
-    fn launch(&mut self, poller: &Poller, run: u64, spawn: Spawn) -> Result<(), End> {
+    fn launch(&mut self, poller: &Poller, run: u64, agent: Prepared) -> Result<(), End> {
+        let Prepared { spawn, is_unfencing } = agent;
         let child = spawn.launch().map_err(|error| not_started(&spawn.program, &error))?;
+
+        // If /run is full, the agent runs all the same, because recovery depends on it.
+        let directory = self.records.as_ref().filter(|_| !is_unfencing);
+        let record = directory.and_then(|directory| Record::of_fence_agent(directory, child.pid()).ok());
+
         let mut tokens = [0; 3];
         let fds = [Some(child.exit_fd()), child.stdout_fd(), child.stderr_fd()];
         for (token, fd) in tokens.iter_mut().zip(fds) {
@@ -86,7 +111,7 @@ impl Agents {
                 self.tokens.insert(*token, run);
             }
         }
-        self.running.insert(run, Running { child, program: spawn.program, tokens });
+        self.running.insert(run, Running { child, program: spawn.program, tokens, record });
         Ok(())
     }
 
@@ -104,6 +129,10 @@ impl Agents {
         }
         let exit = exit?;
         let mut entry = self.running.remove(&run)?;
+        if let Some(record) = &entry.record {
+            record.remove();
+        }
+
         let _ = poller.remove(entry.child.exit_fd());
         entry.child.read_output();
         for fd in [entry.child.stdout_fd(), entry.child.stderr_fd()].into_iter().flatten() {
@@ -133,17 +162,7 @@ impl Agents {
     }
 }
 
-/// No later daemon knows of these agents or enforces their timeouts, so one could power off a node that has rejoined and
-/// runs resources again. A daemon that is killed relies on [`Spawn::ends_with_parent`] instead.
-impl Drop for Agents {
-    fn drop(&mut self) {
-        for entry in self.running.values() {
-            let _ = entry.child.signal_group(SIGKILL);
-        }
-    }
-}
-
-fn command(order: &Run, surroundings: &[(&'static str, String)]) -> Result<Spawn, End> {
+fn command(order: &Run, surroundings: &[(&'static str, String)]) -> Result<Prepared, End> {
     let (mut program, mut input) = (order.agent.as_str(), order.input.clone());
     if glue::is_plugin(program) {
         input.push((glue::OPTION.into(), program.into()));
@@ -165,8 +184,7 @@ fn command(order: &Run, surroundings: &[(&'static str, String)]) -> Result<Spawn
     }
     spawn.stdin = Some(lines.into_bytes());
     spawn.output_limit_bytes = OUTPUT_LIMIT_BYTES;
-    spawn.ends_with_parent = true;
-    Ok(spawn)
+    Ok(Prepared { spawn, is_unfencing: FenceAction::parse(&order.action) == Some(FenceAction::On) })
 }
 
 fn not_started(program: &Path, error: &std::io::Error) -> End {
