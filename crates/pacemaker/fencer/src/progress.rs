@@ -8,6 +8,13 @@ use crate::operation::{Operation, Phase, State};
 use crate::outcome::Outcome;
 use crate::timer::Timer;
 
+/// Whether a node other than the target runs an agent for this operation. It gets its whole timeout even if it leaves: it may
+/// only be cut off, and its agent would power off the target again after that has rejoined and been given resources.
+fn awaits_executor(op: &Operation) -> bool {
+    let is_other = |worker: &String| !worker.eq_ignore_ascii_case(&op.target);
+    op.is_ours && op.state == State::Exec && op.worker.as_ref().is_some_and(is_other)
+}
+
 impl Fencer {
     /// Handles the reply of the executing peer.
     pub(crate) fn worker_answered(
@@ -34,6 +41,7 @@ impl Fencer {
         }
 
         self.timers.clear(&Timer::Attempt(id.to_string()));
+        self.forget_answers_of_absent(id);
         let Some(mut op) = self.operations.remove(id) else { return };
         op.outcome = outcome.clone();
         op.delegate = Some(host.to_string());
@@ -137,6 +145,7 @@ impl Fencer {
         op.outcome = Outcome::error(OpStatus::Timeout, reason);
         op.delay_s = op.delay_s.min(0);
         self.log(Level::Notice, format!("Timed out waiting for {worker} to fence {target}"));
+        self.forget_answers_of_absent(id);
         self.pursue(now, id);
     }
 
@@ -169,11 +178,15 @@ impl Fencer {
         self.operations.insert(id.to_string(), op);
     }
 
-    /// Handles departed nodes: reassigns their actions, and fails the operations that they coordinated.
+    /// Handles departed nodes: reassigns their actions on themselves, and fails the operations that they coordinated.
     pub(crate) fn peers_left(&mut self, now: Now) {
         let open = |op: &&Operation| !op.state.is_over() && op.state != State::Duplicate;
         let ids: Vec<String> = self.operations.values().filter(open).map(|op| op.id.clone()).collect();
         for id in ids {
+            if self.operations.get(&id).is_some_and(awaits_executor) {
+                continue;
+            }
+
             self.forget_answers_of_absent(&id);
             let Some(op) = self.operations.get(&id) else { continue };
             if !op.is_ours {

@@ -409,21 +409,6 @@ fn a_node_that_is_back_before_its_fencing_is_over_is_left_alone() {
 }
 
 #[test]
-fn another_node_replaces_a_lost_delegate() {
-    let play = |node: &str, _: &Run| Some((End::Exited(0), if node == "n1" { 50_000 } else { 100 }));
-    let mut c = Cluster::new(3, Box::new(play));
-    c.configure(&[("f", HOSTS)], "");
-    c.lose(NodeId(3));
-    c.fence(NodeId(2), "dc", "n3", "off", 60);
-    c.run(500);
-    if c.heard(NodeId(2), "n3").is_empty() {
-        c.lose(NodeId(1));
-        c.run(1_000);
-    }
-    assert_eq!(c.heard(NodeId(2), "n3"), [true]);
-}
-
-#[test]
 fn fencing_without_a_device_fails_at_once() {
     let mut c = Cluster::new(2, ends(0, 0));
     c.configure(&[("f", &[("pcmk_host_map", "n2:1;nx:2;n1")])], "");
@@ -663,14 +648,14 @@ fn a_confirmation_by_hand_counts_on_all_nodes() {
     }
 }
 
-/// The first node that answers the query is asked to fence, and leaves before the others have answered.
+/// The first node that answers the query fails to fence, and leaves before the others have answered.
 #[test]
 fn a_late_answer_replaces_a_node_that_has_left() {
     for nodes in [3, 4] {
         let mut c = Cluster::new(
             nodes,
             Box::new(|node, run| match (node, run.action.as_str()) {
-                ("n1", "reboot") => None,
+                ("n1", "reboot") => Some((End::Exited(1), 10)),
                 ("n1", _) | (_, "reboot") => Some((End::Exited(0), 10)),
                 _ => Some((End::Exited(0), 3_000)),
             }),
@@ -680,7 +665,7 @@ fn a_late_answer_replaces_a_node_that_has_left() {
         c.ask_as_executor("st_execute", "<st_device_id st_device_id='f' st_device_action='monitor'/>");
         c.lose(NodeId(3));
         c.fence(NodeId(2), "dc", "n3", "reboot", 60);
-        c.run(500);
+        c.run(2_500);
         assert!(c.nodes[&NodeId(2)].log.iter().any(|line| line.contains("Requesting that n1 perform")));
         c.lose(NodeId(1));
         c.run(4_000);

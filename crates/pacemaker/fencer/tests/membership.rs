@@ -160,3 +160,21 @@ fn a_node_that_was_apart_does_not_wait_for_the_fencing_of_an_earlier_boot() {
     cluster.run(10_000);
     assert_eq!(cluster.heard(N3, "n4"), [false, true]);
 }
+
+/// The agent of an executor that is only cut off keeps running, and could power off a target that has since rejoined.
+#[test]
+fn an_executor_that_has_left_gets_its_whole_timeout() {
+    let mut cluster = with_slow_device();
+    cluster.fence(N2, "dc", "n4", "reboot", 60);
+    assert!(cluster.logged(N2, "Requesting that n1 perform"));
+
+    cluster.lose(N1);
+    cluster.run(60_000);
+    assert!(cluster.heard(N2, "n4").is_empty());
+
+    // The total timeout allows for one executor, so the DC has to ask again.
+    cluster.run(20_000);
+    cluster.fence(N2, "dc", "n4", "reboot", 60);
+    cluster.run(5_000);
+    assert_eq!(cluster.heard(N2, "n4"), [false, true]);
+}
