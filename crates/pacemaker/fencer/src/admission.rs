@@ -50,6 +50,7 @@ impl Operation {
             worker: None,
             awaits_watchdog: false,
             duplicates: Vec::new(),
+            lost_coordinator: None,
         }
     }
 }

@@ -224,6 +224,7 @@ impl Fencer {
         self.left_s.extend(had.iter().filter(|id| !ids.contains(id)).map(|id| (*id, now.wall.0)));
         self.left_s.retain(|id, _| !ids.contains(id));
         if ids.iter().any(|id| !had.contains(id)) {
+            self.peers_joined(now);
             let born_ms = *self.born_ms.get_or_insert(now.ms);
             self.send(None, incarnations::greeting(now.ms.saturating_sub(born_ms)));
             // Each node broadcasts its history; nodes that know more reply.

@@ -119,6 +119,8 @@ pub struct Operation {
     /// The target is expected to self-fence, so no result will be reported.
     pub awaits_watchdog: bool,
     pub duplicates: Vec<String>,
+    /// For a duplicate, the node that left while it coordinated the original.
+    pub lost_coordinator: Option<String>,
 }
 
 impl Operation {

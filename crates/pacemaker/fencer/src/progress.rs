@@ -6,6 +6,7 @@ use xml::Element;
 use crate::core::{Fencer, Level, Now};
 use crate::operation::{Operation, Phase, State};
 use crate::outcome::Outcome;
+use crate::plan::with_margin;
 use crate::timer::Timer;
 
 /// Whether a node other than the target runs an agent for this operation. It gets its whole timeout even if it leaves: it may
@@ -13,6 +14,10 @@ use crate::timer::Timer;
 fn awaits_executor(op: &Operation) -> bool {
     let is_other = |worker: &String| !worker.eq_ignore_ascii_case(&op.target);
     op.is_ours && op.state == State::Exec && op.worker.as_ref().is_some_and(is_other)
+}
+
+fn abandoned_by(coordinator: &str) -> Outcome {
+    Outcome::error(OpStatus::Error, format!("{coordinator} left while coordinating the fencing"))
 }
 
 impl Fencer {
@@ -109,7 +114,11 @@ impl Fencer {
         self.expire(id, Outcome::error(OpStatus::Timeout, reason));
     }
 
-    pub(crate) fn total_expired(&mut self, _now: Now, id: &str) {
+    pub(crate) fn total_expired(&mut self, now: Now, id: &str) {
+        if let Some(coordinator) = self.operations.get(id).and_then(|op| op.lost_coordinator.as_deref()) {
+            return self.conclude(now, id, abandoned_by(coordinator), None);
+        }
+
         let mut reason = "Fencing did not complete within a total timeout based on the configured timeout and retries for \
                           any devices attempted"
             .to_string();
@@ -178,6 +187,48 @@ impl Fencer {
         self.operations.insert(id.to_string(), op);
     }
 
+    /// Fails an operation whose result will not come. This node's duplicates fail only after its timeout, because their clients
+    /// would retry at once, and the first agent could then power off a target that has rebooted and been given resources.
+    fn coordinator_left(&mut self, now: Now, id: &str) {
+        let Some(mut op) = self.operations.remove(id) else { return };
+        for duplicate_id in std::mem::take(&mut op.duplicates) {
+            let duplicate = self.operations.get_mut(&duplicate_id);
+            let Some(duplicate) = duplicate.filter(|duplicate| duplicate.is_ours && duplicate.isolates())
+            else {
+                op.duplicates.push(duplicate_id);
+                continue;
+            };
+
+            // An original that is known only from a history has no timeout.
+            let wait_s = with_margin(op.base_timeout_s.max(duplicate.base_timeout_s));
+            duplicate.lost_coordinator = Some(op.originator.clone());
+            self.timers.set(Timer::Total(duplicate_id), now.after_s(wait_s));
+
+            let text = format!(
+                "Waiting up to {wait_s}s for the fencing of {}: its coordinator {} has left, but a fence agent may \
+                 still be running",
+                op.target, op.originator
+            );
+            self.log(Level::Notice, text);
+        }
+
+        let outcome = abandoned_by(&op.originator);
+        self.operations.insert(id.to_string(), op);
+        self.conclude(now, id, outcome, None);
+    }
+
+    /// Fails the duplicates whose coordinator is back. If its operation is still unfinished, a retry is merged with it (FC2.4).
+    pub(crate) fn peers_joined(&mut self, now: Now) {
+        let open = self.operations.values().filter(|op| !op.state.is_over());
+        let waiting: Vec<(String, String)> =
+            open.filter_map(|op| Some((op.id.clone(), op.lost_coordinator.clone()?))).collect();
+        for (id, coordinator) in waiting {
+            if self.is_member(&coordinator) {
+                self.conclude(now, &id, abandoned_by(&coordinator), None);
+            }
+        }
+    }
+
     /// Handles departed nodes: reassigns their actions on themselves, and fails the operations that they coordinated.
     pub(crate) fn peers_left(&mut self, now: Now) {
         let open = |op: &&Operation| !op.state.is_over() && op.state != State::Duplicate;
@@ -190,10 +241,8 @@ impl Fencer {
             self.forget_answers_of_absent(&id);
             let Some(op) = self.operations.get(&id) else { continue };
             if !op.is_ours {
-                // No result will come, so merged requests would wait for ever.
                 if !self.is_member(&op.originator) {
-                    let reason = format!("{} left while coordinating the fencing", op.originator);
-                    self.conclude(now, &id, Outcome::error(OpStatus::Error, reason), None);
+                    self.coordinator_left(now, &id);
                 }
                 continue;
             }

@@ -178,3 +178,38 @@ fn an_executor_that_has_left_gets_its_whole_timeout() {
     cluster.run(5_000);
     assert_eq!(cluster.heard(N2, "n4"), [false, true]);
 }
+
+/// FC9.3: a retry could succeed through another executor, and the first agent would then power off the rebooted target.
+#[test]
+fn a_duplicate_waits_for_the_timeout_if_the_coordinator_has_left() {
+    let mut cluster = with_slow_device();
+    cluster.fence(N3, "admin", "n4", "reboot", 120);
+    cluster.fence(N2, "dc", "n4", "reboot", 60);
+    assert!(cluster.logged(N3, "Requesting that n1 perform"));
+
+    cluster.lose(N3);
+    cluster.run(120_000);
+    assert_eq!(cluster.heard(N2, "n4"), [false], "only the original has ended");
+
+    cluster.run(30_000);
+    assert_eq!(cluster.heard(N2, "n4"), [false, false]);
+    assert_eq!(cluster.nodes[&N2].core.pending_targets().next(), None);
+}
+
+/// FC9.3: the retry shares the result of the first agent.
+#[test]
+fn a_duplicate_stops_waiting_when_the_coordinator_is_back() {
+    let mut cluster = with_slow_device();
+    cluster.fence(N1, "admin", "n4", "reboot", 120);
+    cluster.fence(N2, "dc", "n4", "reboot", 60);
+    cluster.lose(N2);
+    cluster.run(3_000);
+
+    cluster.rejoin(N2);
+    assert_eq!(cluster.heard(N2, "n4"), [false, false]);
+
+    cluster.fence(N2, "dc", "n4", "reboot", 60);
+    cluster.run(2_000);
+    assert_eq!(cluster.heard(N2, "n4"), [false, false, true, true]);
+    assert_eq!(cluster.nodes[&N2].core.pending_targets().next(), None);
+}
