@@ -155,6 +155,32 @@ fn history_and_attributes_survive_a_crash_of_any_daemon() {
     c.until("the failed instance is restarted", |c| c.exists("nodo2", "on.db"));
 }
 
+/// Pacemaker 2.1.5 also completes the shutdown, and then rejoins.
+#[test]
+fn a_start_counts_after_the_supervisor_has_crashed_during_a_shutdown() {
+    let Some(c) = cluster_with_agent("late-start", 2) else { return };
+    c.ok("nodo1", "pcs resource create held ocf:heartbeat:Roles --force op stop timeout=120s clone");
+    c.until("it runs", |c| c.exists("nodo1", "on.held"));
+    c.settle();
+    c.take("nodo1", "calls");
+
+    let stop = "touch /run/stopping; until [ -e /run/released ]; do sleep 0.1; done";
+    c.ok("nodo1", &format!("echo '{stop}' >/run/script.held.stop; kill $(pidof pacemakerd)"));
+    c.until("the shutdown has begun", |c| c.exists("nodo1", "stopping"));
+    c.crash("nodo1", "pacemakerd");
+    c.ok("nodo1", "touch /run/released");
+
+    c.until("the node has rejoined", |c| c.run("nodo1", "grep -q start /run/calls").0 == 0);
+    assert_eq!(c.take("nodo1", "calls"), ["held stop", "held start"]);
+
+    // A shutdown that is requested after the adoption is final.
+    c.settle();
+    c.crash("nodo1", "pacemakerd");
+    c.ok("nodo1", "pacemakerd --shutdown");
+    c.until("Pacemaker has exited", |c| c.run("nodo1", "pidof pacemakerd pacemaker-controld").0 != 0);
+    assert_eq!(c.take("nodo1", "calls"), ["held stop"]);
+}
+
 #[test]
 fn a_slow_action_survives_a_crash_and_its_result_counts() {
     let Some(c) = cluster_with_agent("slow", 2) else { return };

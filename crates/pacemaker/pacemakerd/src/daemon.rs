@@ -343,6 +343,9 @@ impl Daemon {
             if !controller.is_dc() {
                 self.policy.forget_decisions();
             }
+            if controller.is_shutting_down() {
+                self.heartbeat.set_stopping();
+            }
             let has_upstream_dc = controller.dc_name().map(|_| controller.is_led_by_foreign());
             // A DC whose scheduler is stuck recovers nothing, so it must look hung to the supervisor.
             if self.policy.is_alive(sys::clock::monotonic_ms()) {

@@ -41,6 +41,9 @@ pub struct Beat {
     handled_ms: Option<u64>,
     /// The sequence number of the last ring whose events were handled.
     ring: Option<u64>,
+    /// The daemon has been asked to shut down. Relevo 0.2 does not write this field.
+    #[serde(default)]
+    pub is_stopping: bool,
     /// The daemon is exiting deliberately with this status.
     pub exit: Option<i32>,
 }
@@ -98,6 +101,7 @@ impl Heartbeat {
             served_ms,
             handled_ms,
             ring,
+            is_stopping: false,
             exit: None,
         };
         let heartbeat = Heartbeat {
@@ -131,6 +135,13 @@ impl Heartbeat {
 
     pub fn set_ring(&self, ring: u64) {
         self.overwrite(Beat { ring: Some(ring), ..self.last.get() });
+    }
+
+    pub fn set_stopping(&self) {
+        let last = self.last.get();
+        if !last.is_stopping {
+            self.overwrite(Beat { is_stopping: true, ..last });
+        }
     }
 
     pub fn is_state_complete(&self) -> bool {

@@ -7,6 +7,7 @@ pub mod recent_failures;
 mod stand_in;
 
 use std::io;
+use std::ops::ControlFlow;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
@@ -68,15 +69,10 @@ pub fn run(verbose: bool) -> i32 {
     };
     crate::prepare_process();
     let running = running_controller();
-    if running.is_none() {
-        match sbd::await_start(&signals) {
-            Ok(HandshakeEnd::Done) => {}
-            Ok(HandshakeEnd::Cancelled) => return 0,
-            Err(error) => {
-                sys::errln!("{NAME}: {error}");
-                return EXIT_FATAL;
-            }
-        }
+    if running.is_none()
+        && let ControlFlow::Break(status) = await_sbd(&signals)
+    {
+        return status;
     }
     let settings = Arc::new(Settings::load());
     let log = Log::start(settings.clone(), &crate::node::host_name(), verbose);
@@ -89,6 +85,18 @@ pub fn run(verbose: bool) -> i32 {
     });
     supervisor.log.settle();
     status
+}
+
+/// Waits until sbd allows a start. Breaks with the exit status if Pacemaker must not start.
+fn await_sbd(signals: &Signals) -> ControlFlow<i32> {
+    match sbd::await_start(signals) {
+        Ok(HandshakeEnd::Done) => ControlFlow::Continue(()),
+        Ok(HandshakeEnd::Cancelled) => ControlFlow::Break(0),
+        Err(error) => {
+            sys::errln!("{NAME}: {error}");
+            ControlFlow::Break(EXIT_FATAL)
+        }
+    }
 }
 
 /// A controller process.
@@ -149,6 +157,9 @@ impl Supervisor {
         let mut crashes = RecentFailures::default();
         let mut hangs = RecentFailures::default();
         loop {
+            // A shutdown that was requested before this supervisor's start must not cancel that start.
+            let was_stopping =
+                running.as_ref().and_then(Controller::beat).is_some_and(|beat| beat.is_stopping);
             let controller = match running.take() {
                 Some(controller) => {
                     let text =
@@ -163,7 +174,16 @@ impl Supervisor {
             let pulse = self.watch(&controller)?;
             let exit = controller.handle.reap();
             if let Some(status) = controller.beat().and_then(|beat| beat.exit) {
-                return Ok(status);
+                if !was_stopping || status != 0 || self.wants_shutdown {
+                    return Ok(status);
+                }
+
+                self.log.notice(NAME, "The earlier shutdown is complete: starting pacemaker-controld again");
+                self.stand_in = None;
+                match await_sbd(&self.signals) {
+                    ControlFlow::Continue(()) => continue,
+                    ControlFlow::Break(status) => return Ok(status),
+                }
             }
             // An earlier supervisor's controller may have been slow to start, and have taken the lock from this one's.
             running = running_controller();
