@@ -193,6 +193,25 @@ fn a_service_that_runs_on_one_node_is_not_interrupted_whether_or_not_it_works_on
 }
 
 #[test]
+fn an_interrupted_setup_continues_but_a_cluster_that_was_stopped_stays_so() {
+    let Some(c) = web_hosts("vip-stopped") else { return };
+    let add = format!("relevo vip add 172.31.0.100 {NEW_CLUSTER} --yes");
+    c.ok("nodo1", &format!("pcs cluster setup relevo nodo1.example.com nodo2.example.com {PATIENT}"));
+    c.ok("nodo1", &add);
+    c.ok("nodo1", "pcs cluster disable --all && pcs cluster stop --all");
+
+    let (status, text) = c.run("nodo1", &add);
+    assert!(status != 0 && text.contains("pcs cluster start") && !text.contains("undone"), "{text}");
+    on_both(&c, "! systemctl is-enabled pacemaker && ! systemctl is-active corosync");
+
+    // Without a stored CIB, this node learns of the configuration only after the start.
+    c.ok("nodo1", "rm -f /var/lib/pacemaker/cib/*");
+    let (status, text) = c.run("nodo1", &add);
+    assert!(status != 0 && text.contains("enabled and started, which was not undone"), "{text}");
+    on_both(&c, "systemctl is-enabled pacemaker && systemctl is-active pacemaker");
+}
+
+#[test]
 fn a_prefix_that_is_shorter_than_that_of_the_nodes_causes_a_warning() {
     let Some(c) = web_hosts("vip-prefix") else { return };
     for (prefix, warns) in [("/12", true), ("/16", false), ("/32", false), ("", false)] {

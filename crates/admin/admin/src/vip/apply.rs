@@ -29,6 +29,7 @@ reports! {
         NeedsKeepalived { problem: String } = Other("Without keepalived, this happens on all nodes: {problem}. Change or remove that script"),
         WasStopped = Other("The cluster was stopped, and already has a configuration. It is running now; repeat the command"),
         Undone = Other("The virtual IP was not set up, and the changes were undone"),
+        LeftRunning = Other("The virtual IP was not set up. The cluster was enabled and started, which was not undone; all other changes were"),
         NotUndone = Other("The virtual IP was not set up, and not all changes could be undone. 'pcs config' shows what is left"),
         Unfinished = Other("The virtual IP is configured, but a later step has failed. Repeat the command to finish"),
     }
@@ -60,7 +61,13 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<(), Error> {
         for one in begun.iter().rev() {
             is_undone &= attempt(env, |env| without(env, is_detail, |env| undo(env, one)));
         }
-        return Err(Error::failed(if is_undone { ApplyReport::Undone } else { ApplyReport::NotUndone }));
+
+        let has_started = begun.iter().any(|one| matches!(one, Begun::Step(Step::StartCluster)));
+        return Err(Error::failed(match (is_undone, has_started) {
+            (false, _) => ApplyReport::NotUndone,
+            (true, true) => ApplyReport::LeftRunning,
+            (true, false) => ApplyReport::Undone,
+        }));
     }
 
     if let Err(error) = run_all(env, rest, &mut begun) {

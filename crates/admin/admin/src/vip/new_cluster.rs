@@ -82,6 +82,17 @@ pub(super) fn is_untouched(cib: &Document) -> bool {
             .all(|name| properties::configured(cib, name).is_none())
 }
 
+/// Whether the setup was interrupted. A stopped cluster is judged by its stored CIB, so that one which an administrator has
+/// stopped is neither started nor enabled.
+pub(super) fn is_unfinished(env: &Env<'_>, live: Option<&Document>) -> bool {
+    if let Some(cib) = live {
+        return is_untouched(cib);
+    }
+
+    let stored = pacemaker_client::read_document(&env.paths.cib_dir.join("cib.xml"));
+    stored.ok().is_none_or(|cib| is_untouched(&cib))
+}
+
 /// The addresses of the nodes on each link: those of their names, and those in the network of a virtual IP. With only the
 /// first, its failure would give the address to two nodes that can still reach each other.
 fn links(hosts: &[Host], surveys: &[(String, Survey)]) -> Vec<Vec<IpAddr>> {

@@ -158,7 +158,7 @@ impl Planner {
 
         let loaded = env.load();
         let is_own = !nodes.is_empty() && conf.cluster_name() == Some(new_cluster::NAME);
-        if is_own && loaded.as_ref().ok().is_none_or(new_cluster::is_untouched) {
+        if is_own && new_cluster::is_unfinished(env, loaded.as_ref().ok()) {
             planner.first = vec![Step::StartCluster, Step::DisableFencing];
         } else {
             planner.cib = loaded?;
