@@ -182,6 +182,32 @@ fn a_start_counts_after_the_supervisor_has_crashed_during_a_shutdown() {
 }
 
 #[test]
+fn a_start_counts_after_both_daemons_have_crashed_during_a_shutdown() {
+    let Some(c) = cluster_with_agent("later-start", 2) else { return };
+    c.ok("nodo1", "pcs resource create held ocf:heartbeat:Roles --force op stop timeout=120s clone");
+    c.until("it runs", |c| c.exists("nodo1", "on.held"));
+    let crash_during_shutdown = |daemons| {
+        c.settle();
+        c.take("nodo1", "calls");
+        let stop = "touch /run/stopping; until [ -e /run/released ]; do sleep 0.1; done";
+        c.ok("nodo1", &format!("rm -f /run/stopping /run/released; echo '{stop}' >/run/script.held.stop"));
+        c.ok("nodo1", "kill $(pidof pacemaker-controld)");
+        c.until("the shutdown has begun", |c| c.exists("nodo1", "stopping"));
+        c.crash("nodo1", daemons);
+        c.ok("nodo1", "touch /run/released");
+    };
+
+    crash_during_shutdown("pacemakerd pacemaker-controld");
+    c.until("the node has rejoined", |c| c.run("nodo1", "grep -q start /run/calls").0 == 0);
+    assert_eq!(c.take("nodo1", "calls"), ["held stop", "held start"]);
+
+    // Without a new start of the service, the shutdown is final.
+    crash_during_shutdown("pacemaker-controld");
+    c.until("Pacemaker has exited", |c| c.run("nodo1", "pidof pacemakerd pacemaker-controld").0 != 0);
+    assert_eq!(c.take("nodo1", "calls"), ["held stop"]);
+}
+
+#[test]
 fn a_slow_action_survives_a_crash_and_its_result_counts() {
     let Some(c) = cluster_with_agent("slow", 2) else { return };
     c.ok("nodo1", FENCING);

@@ -79,6 +79,8 @@ pub(crate) enum Shutdown {
     /// `shutdown-escalation` has expired.
     Overdue,
     Exiting,
+    /// The DC has ordered an exit that this controller has not asked for, as when its predecessor crashed during a shutdown.
+    Dismissed,
 }
 
 impl Shutdown {
@@ -89,7 +91,8 @@ impl Shutdown {
     }
 
     pub fn exit(&mut self, cx: &mut Context) {
-        *self = Shutdown::Exiting;
+        let was_requested = !matches!(self, Shutdown::NotRequested | Shutdown::Dismissed);
+        *self = if was_requested { Shutdown::Exiting } else { Shutdown::Dismissed };
         cx.timers.stop(Timer::Escalation);
         cx.out.push(Output::Exit);
     }

@@ -344,7 +344,7 @@ impl Daemon {
                 self.policy.forget_decisions();
             }
             if controller.is_shutting_down() {
-                self.heartbeat.set_stopping();
+                self.heartbeat.set_stopping(controller.is_dismissed());
             }
             let has_upstream_dc = controller.dc_name().map(|_| controller.is_led_by_foreign());
             // A DC whose scheduler is stuck recovers nothing, so it must look hung to the supervisor.

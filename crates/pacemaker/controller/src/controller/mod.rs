@@ -294,6 +294,11 @@ impl Controller {
         self.shutdown != Shutdown::NotRequested
     }
 
+    /// Whether the DC has ordered an exit that this controller has not asked for.
+    pub fn is_dismissed(&self) -> bool {
+        self.shutdown == Shutdown::Dismissed
+    }
+
     /// Whether `shutdown-escalation` has expired: see [`Controller::force_shutdown`].
     pub fn is_shutdown_overdue(&self) -> bool {
         self.shutdown == Shutdown::Overdue

@@ -44,6 +44,9 @@ pub struct Beat {
     /// The daemon has been asked to shut down. Relevo 0.2 does not write this field.
     #[serde(default)]
     pub is_stopping: bool,
+    /// Only the DC has asked for that shutdown. Relevo 0.2 does not write this field.
+    #[serde(default)]
+    pub is_dismissed: bool,
     /// The daemon is exiting deliberately with this status.
     pub exit: Option<i32>,
 }
@@ -102,6 +105,7 @@ impl Heartbeat {
             handled_ms,
             ring,
             is_stopping: false,
+            is_dismissed: false,
             exit: None,
         };
         let heartbeat = Heartbeat {
@@ -137,10 +141,10 @@ impl Heartbeat {
         self.overwrite(Beat { ring: Some(ring), ..self.last.get() });
     }
 
-    pub fn set_stopping(&self) {
+    pub fn set_stopping(&self, is_dismissed: bool) {
         let last = self.last.get();
         if !last.is_stopping {
-            self.overwrite(Beat { is_stopping: true, ..last });
+            self.overwrite(Beat { is_stopping: true, is_dismissed, ..last });
         }
     }
 

@@ -156,6 +156,9 @@ impl Supervisor {
     fn supervise(&mut self, mut running: Option<Controller>) -> io::Result<i32> {
         let mut crashes = RecentFailures::default();
         let mut hangs = RecentFailures::default();
+        // If the controller of an unfinished shutdown has crashed too, the DC completes that shutdown with its successor.
+        let mut inherits_shutdown = Beat::read(Path::new(heartbeat::FILE))
+            .is_some_and(|beat| beat.is_stopping && beat.exit.is_none());
         loop {
             // A shutdown that was requested before this supervisor's start must not cancel that start.
             let was_stopping =
@@ -173,11 +176,13 @@ impl Supervisor {
 
             let pulse = self.watch(&controller)?;
             let exit = controller.handle.reap();
-            if let Some(status) = controller.beat().and_then(|beat| beat.exit) {
-                if !was_stopping || status != 0 || self.wants_shutdown {
+            if let Some(Beat { exit: Some(status), is_dismissed, .. }) = controller.beat() {
+                let is_earlier_shutdown = was_stopping || (inherits_shutdown && is_dismissed);
+                if !is_earlier_shutdown || status != 0 || self.wants_shutdown {
                     return Ok(status);
                 }
 
+                inherits_shutdown = false;
                 self.log.notice(NAME, "The earlier shutdown is complete: starting pacemaker-controld again");
                 self.stand_in = None;
                 match await_sbd(&self.signals) {
