@@ -13,8 +13,10 @@ To try Relevo on this machine alone: relevo lab tour";
 const START: &str = "The cluster is not running on this node. To start it: pcs cluster start";
 
 pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option<&'static str> {
+    let is_configured = Paths::default().corosync_conf.exists();
     let needs_cluster = match command.name {
-        "vip" => !matches!(form.keywords().as_slice(), ["add" | "import"]),
+        // These two can create a cluster, but need an existing one to be running.
+        "vip" => is_configured || !matches!(form.keywords().as_slice(), ["add" | "import"]),
         "protect" | "drain" | "rolling" | "export" | "apply" | "events" | "incidents" => true,
         _ => status == ExitCode::DISCONNECT,
     };
@@ -22,7 +24,7 @@ pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option
         return None;
     }
 
-    if Paths::default().corosync_conf.exists() {
+    if is_configured {
         // The other commands give their own advice, and a procedure may have stopped the node on purpose.
         return matches!(
             command.name,
