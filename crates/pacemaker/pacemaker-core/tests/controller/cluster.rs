@@ -50,6 +50,8 @@ pub struct Cluster {
     pub hung: BTreeSet<NodeId>,
     /// This node stalls at the first message that contains the text. It gets all its inputs after [`Cluster::resume`].
     pub stalls_at: Option<(NodeId, &'static str)>,
+    /// The scheduler's results arrive only after [`Cluster::resume`].
+    pub has_slow_scheduler: bool,
     deferred: Vec<(NodeId, Input)>,
     pub calls: Vec<Call>,
     /// The runs of fence agents. They end only when a test says so.
@@ -93,6 +95,7 @@ impl Cluster {
             hides_accounts: false,
             hung: BTreeSet::new(),
             stalls_at: None,
+            has_slow_scheduler: false,
             deferred: Vec::new(),
             calls: Vec::new(),
             fence_runs: Vec::new(),
@@ -267,6 +270,7 @@ impl Cluster {
         if let Some((node, _)) = self.stalls_at.take() {
             self.hung.remove(&node);
         }
+        self.has_slow_scheduler = false;
         self.inputs.extend(self.deferred.drain(..));
         self.wait(0);
     }
@@ -316,7 +320,12 @@ impl Cluster {
             Output::Schedule { id, cib, now_s } => {
                 let options = scheduler::Settings { now_s, ..scheduler::Settings::default() };
                 let graph = scheduler::schedule(cib, &options).unwrap().graph_xml();
-                self.inputs.push_back((node, Input::Decision { id, recheck_ms: None, graph }));
+                let decision = (node, Input::Decision { id, recheck_ms: None, graph });
+                if self.has_slow_scheduler {
+                    self.deferred.push(decision);
+                } else {
+                    self.inputs.push_back(decision);
+                }
             }
             Output::StatAgent(agent) => {
                 self.inputs.push_back((node, Input::AgentFile { agent, stamp: None }))

@@ -96,3 +96,20 @@ fn startup_fencing_spares_a_node_that_runs_only_corosync() {
     assert!(!cluster.has_noted(NodeId(1), "Requesting fencing"));
     assert_eq!(cluster.labels(NodeId(2)), ["probe"], "the start waits for a probe on the pending node");
 }
+
+/// A member of the ring whose Pacemaker has not started yet is pending, and only an absent node is fenced at startup.
+#[test]
+fn a_pending_node_is_not_fenced_if_the_scheduler_outlasts_the_wait_after_gaining_quorum() {
+    let mut cluster = Cluster::new(&on_n2("stonith-enabled=true", &(primitive("A", "") + DEVICE)));
+    cluster.form(&[NodeId(1)]);
+    cluster.wait(30_000);
+
+    cluster.has_slow_scheduler = true;
+    cluster.tell(NodeId(1), Input::Membership { members: vec![NodeId(1), NodeId(2)], quorate: true });
+    cluster.wait(6_000);
+    cluster.resume();
+    cluster.wait(1_000);
+
+    assert!(!cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n2"));
+    assert!(cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n3"));
+}
