@@ -207,7 +207,7 @@ fn an_interrupted_setup_continues_but_a_cluster_that_was_stopped_stays_so() {
     // Without a stored CIB, this node learns of the configuration only after the start.
     c.ok("nodo1", "rm -f /var/lib/pacemaker/cib/*");
     let (status, text) = c.run("nodo1", &add);
-    assert!(status != 0 && text.contains("enabled and started, which was not undone"), "{text}");
+    assert!(status != 0 && text.contains("started on a node, that was not undone"), "{text}");
     on_both(&c, "systemctl is-enabled pacemaker && systemctl is-active pacemaker");
 }
 

@@ -29,7 +29,7 @@ reports! {
         NeedsKeepalived { problem: String } = Other("Without keepalived, this happens on all nodes: {problem}. Change or remove that script"),
         WasStopped = Other("The cluster was stopped, and already has a configuration. It is running now; repeat the command"),
         Undone = Other("The virtual IP was not set up, and the changes were undone"),
-        LeftRunning = Other("The virtual IP was not set up. The cluster was enabled and started, which was not undone; all other changes were"),
+        LeftRunning = Other("The virtual IP was not set up. If the cluster was enabled or started on a node, that was not undone; all other changes were"),
         NotUndone = Other("The virtual IP was not set up, and not all changes could be undone. 'pcs config' shows what is left"),
         Unfinished = Other("The virtual IP is configured, but a later step has failed. Repeat the command to finish"),
     }
