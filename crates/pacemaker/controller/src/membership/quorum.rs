@@ -12,33 +12,24 @@ pub(crate) enum Quorum {
     #[default]
     NeverHeld,
     Held {
-        /// `None` once a scheduler run has been prepared after that time.
-        grace_until_ms: Option<u64>,
+        grace_until_ms: u64,
     },
     Lost,
 }
 
 impl Quorum {
     pub fn gained(now_ms: u64, is_dc: bool) -> Quorum {
-        Quorum::Held { grace_until_ms: is_dc.then_some(now_ms + FENCING_GRACE_MS) }
+        Quorum::Held { grace_until_ms: if is_dc { now_ms + FENCING_GRACE_MS } else { 0 } }
     }
 
     pub fn is_held(self) -> bool {
         matches!(self, Quorum::Held { .. })
     }
 
-    /// Call before a scheduler run. The grace period ends only here, because a graph that was calculated during it would fence
-    /// pending nodes, and must be deferred however late it arrives.
-    pub fn end_expired_grace(&mut self, now_ms: u64) {
-        if let Quorum::Held { grace_until_ms } = self {
-            grace_until_ms.take_if(|until_ms| *until_ms <= now_ms);
-        }
-    }
-
-    /// What is left of the grace period after gaining quorum, in ms. It is zero between its expiry and its end.
+    /// What is left of the grace period after gaining quorum, in ms.
     pub fn grace_left_ms(self, now_ms: u64) -> Option<u64> {
         match self {
-            Quorum::Held { grace_until_ms: Some(until_ms) } => Some(until_ms.saturating_sub(now_ms)),
+            Quorum::Held { grace_until_ms } if now_ms < grace_until_ms => Some(grace_until_ms - now_ms),
             _ => None,
         }
     }

@@ -64,14 +64,9 @@ pub(crate) fn complete_account(cx: &mut Context, env: &Env<'_>) {
         }
     }
 
-    // Just after quorum was gained, nodes that run only Corosync stay unseen, which defers the transition: their Pacemaker
-    // may be about to report running resources.
-    cx.quorum.end_expired_grace(env.now_ms);
-    let has_waited = cx.quorum.is_held() && cx.quorum.grace_left_ms(env.now_ms).is_none();
-    for peer in cx.peers.all().filter(|peer| !peer.is_running()) {
-        if peer.is_member() && has_waited {
-            cx.account.note_pending(peer.id, env.now_ms);
-        }
+    // Otherwise `startup-fencing` would apply to a node whose Pacemaker is still starting.
+    for peer in cx.peers.all().filter(|peer| peer.is_member() && !peer.is_running()) {
+        cx.account.note_pending(peer.id, env.now_ms);
     }
 }
 

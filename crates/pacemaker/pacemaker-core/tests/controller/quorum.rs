@@ -113,3 +113,45 @@ fn a_pending_node_is_not_fenced_if_the_scheduler_outlasts_the_wait_after_gaining
     assert!(!cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n2"));
     assert!(cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n3"));
 }
+
+/// A fenced cluster in which only n1 has started.
+fn lone_node(properties: &str) -> Cluster {
+    let properties = format!("stonith-enabled=true {properties}");
+    let mut cluster = Cluster::new(&on_n2(&properties, &(primitive("A", "") + DEVICE)));
+    cluster.form(&[NodeId(1)]);
+    cluster
+}
+
+/// Changes the ring of n1, whose other members run only Corosync.
+fn set_ring(cluster: &mut Cluster, members: &[u32], quorate: bool) {
+    let members = members.iter().copied().map(NodeId).collect();
+    cluster.tell(NodeId(1), Input::Membership { members, quorate });
+}
+
+/// Pacemaker 2.1.5 fences only the absent node.
+#[test]
+fn a_partition_that_ignores_quorum_spares_a_pending_node() {
+    let mut cluster = lone_node("no-quorum-policy=ignore");
+    set_ring(&mut cluster, &[1, 2], false);
+    cluster.wait(30_000);
+
+    assert!(!cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n2"));
+    assert!(cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n3"));
+}
+
+/// Pacemaker 2.1.5 shows the node as offline in both cases.
+#[test]
+fn a_pending_node_may_leave_before_quorum_is_gained_or_just_after() {
+    for brings_quorum in [false, true] {
+        let mut cluster = lone_node("");
+        cluster.wait(30_000);
+
+        set_ring(&mut cluster, &[1, 2], brings_quorum);
+        cluster.wait(2_000);
+        set_ring(&mut cluster, &[1, 3], true);
+        cluster.wait(30_000);
+
+        assert_eq!(cluster.state(NodeId(1)), "S_IDLE", "{brings_quorum}");
+        assert!(!cluster.has_noted(NodeId(1), "Requesting fencing"), "{brings_quorum}");
+    }
+}
