@@ -155,3 +155,15 @@ fn a_pending_node_may_leave_before_quorum_is_gained_or_just_after() {
         assert!(!cluster.has_noted(NodeId(1), "Requesting fencing"), "{brings_quorum}");
     }
 }
+
+/// If the network fails just before Pacemaker starts, the ring still lists a node whose controller can no longer be seen.
+/// Pacemaker 2.1.5 takes that node for cleanly offline, and starts its resources a second time.
+#[test]
+fn a_member_that_is_lost_before_the_first_election_is_fenced() {
+    let mut cluster = lone_node("");
+    set_ring(&mut cluster, &[1, 2, 3], true);
+    set_ring(&mut cluster, &[1, 3], true);
+    cluster.wait(30_000);
+
+    assert!(cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n2"));
+}
