@@ -8,6 +8,7 @@ from .bed import Bed, run_on
 from .guest import Guest
 from .log import check
 from .storage import VERBOSE_CONSOLE, configure
+from .timeouts import MOUNT_S
 
 DISK_MIB = 512
 VOLUME = "/dev/shared/data"
@@ -98,7 +99,7 @@ class FileSystem:
         begin = self._bed.now()
         node.run(VERBOSE_CONSOLE)
         cluster.start([node])
-        self.wait_for_write(node, begin)
+        self.clients[node].wait_for_write(node, begin, MOUNT_S)
         cluster.wait_idle(node)
         self.check_records(node)
 

@@ -65,9 +65,9 @@ class Client:
         """The records sent after `since` that `node` has acknowledged."""
         return [each for each in self.acknowledged if each.server == node.name and each.sent >= since]
 
-    def wait_for_write(self, node: Guest, since: float) -> float:
+    def wait_for_write(self, node: Guest, since: float, timeout_s: float = SETTLE_S) -> float:
         """The time at which `node` first acknowledges a record that was sent after `since`."""
-        return wait_for(f"{node.name} to write a record", lambda: self.written_by(node, since), SETTLE_S)[0].time
+        return wait_for(f"{node.name} to write a record", lambda: self.written_by(node, since), timeout_s)[0].time
 
 
 def check_complete(clients: Iterable[Client], node: Guest, command: str) -> int:

@@ -30,6 +30,8 @@ COMMAND_S = 180 * SCALE
 SETTLE_S = 180 * SCALE
 PROTECT_S = 600 * SCALE
 NFS_S = 400 * SCALE
+# A node that joins is unfenced, and then probes and starts the five resources of GFS2 in sequence.
+MOUNT_S = 400 * SCALE
 SCENARIO_S = 3600 * SCALE
 
 # Each command costs a guest a noticeable part of a second.
