@@ -4,6 +4,7 @@ Each is a generator that acts, yields whether it took effect, and undoes itself 
 """
 
 import itertools
+import shlex
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -32,6 +33,7 @@ PROCESS_NAMES = {
 }
 INSTANT = (0,)
 RING_ID = "$(corosync-quorumtool -s | awk '/^Ring ID:/ {print $3}')"
+LIST_CONTROLLER_CONNECTIONS = "ls -d /dev/shm/qb-$(pgrep -ox corosync)-$(pgrep -ox pacemaker-contr)-*"
 RAISE_ADMIN_EPOCH = """cibadmin --modify --xml-text '<cib admin_epoch="admin_epoch++"/>'"""
 
 serial = itertools.count()
@@ -113,7 +115,15 @@ DAEMONS = ("controld", "controld", "corosync", "corosync", "pacemakerd", "holder
 
 @kind(22, *DAEMONS, "controld", "pacemakerd controld", "pacemakerd controld corosync", lasts=INSTANT)
 def kill(cluster: Cluster, node: str, *daemons: str) -> Fault:
+    # As upstream, nothing removes a connection's files if both of its ends are killed. They do not count as growth.
+    abandoned: list[str] = []
+    if "corosync" in daemons and "controld" in daemons:
+        listing = cluster.on(node, LIST_CONTROLLER_CONNECTIONS)
+        abandoned = listing.output.split() if listing.ok else []
+
     results = [send_signal(cluster, node, daemon, "KILL") for daemon in daemons]
+    if abandoned and all(results):
+        cluster.on(node, shlex.join(["rm", "-rf", *abandoned]))
     yield any(results)
 
 
