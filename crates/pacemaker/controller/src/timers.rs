@@ -15,8 +15,8 @@ pub(crate) enum Timer {
     Finalization,
     /// `shutdown-escalation`.
     Escalation,
-    /// A transition was dropped because the nodes that it fences may be about to join.
-    DeferredFencing,
+    /// A transition was dropped because further nodes may be about to join.
+    DeferredTransition,
     /// `transition-delay`.
     TransitionDelay,
     /// `join-integration-timeout`.
@@ -53,7 +53,7 @@ impl Timer {
         Timer::Election,
         Timer::Finalization,
         Timer::Escalation,
-        Timer::DeferredFencing,
+        Timer::DeferredTransition,
         Timer::TransitionDelay,
         Timer::Integration,
         Timer::Copy,

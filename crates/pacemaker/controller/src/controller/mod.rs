@@ -165,7 +165,7 @@ impl Controller {
             }
             Timer::Finalization => self.finalization_expired(env),
             Timer::Escalation => self.shutdown = Shutdown::Overdue,
-            Timer::DeferredFencing => self.request_transition("Absent nodes did not join"),
+            Timer::DeferredTransition => self.request_transition("Absent nodes did not join"),
             Timer::Integration => self.integration_expired(env),
             Timer::Copy => self.integration.copy_expired(&mut self.cx, env),
             // These only block the scheduler while they run.
@@ -237,7 +237,7 @@ impl Controller {
             Role::Dc if !self.cx.peers.are_integrated() => State::Integration,
             Role::Dc if !self.transitions.graphs().is_empty() => State::Transition,
             Role::Dc if self.transitions.is_scheduling() || self.transitions.is_wanted() => State::Scheduling,
-            Role::Dc if self.cx.timers.is_set(Timer::DeferredFencing) => State::Scheduling,
+            Role::Dc if self.cx.timers.is_set(Timer::DeferredTransition) => State::Scheduling,
             Role::Dc => State::Idle,
         }
     }

@@ -256,7 +256,9 @@ impl Controller {
             self.begin_regular_graph(env, graph);
         } else if self.is_dc() && self.transitions.overtaking.is_current() && self.may_overtake() {
             let whole = self.read_graph(env, run as i32, graph);
-            if let Some(moves) = self.transitions.overtaking.reduce(whole, graph) {
+            if self.deferral_ms(env, &whole).is_none()
+                && let Some(moves) = self.transitions.overtaking.reduce(whole, graph)
+            {
                 self.begin_graph(moves);
             }
         }
@@ -294,7 +296,7 @@ impl Controller {
                     "Transition {id} only probes: the state of resources on {nodes} is unknown"
                 ));
                 // A deferred graph is calculated again by its timer. Asking now would keep the scheduler spinning.
-                if self.fencing_deferral_ms(env, &probes).is_none() {
+                if self.deferral_ms(env, &probes).is_none() {
                     self.transitions.request_next(&format!("Probed {nodes}"));
                 }
                 probes
@@ -318,21 +320,28 @@ impl Controller {
             }
         }
 
-        if let Some(left_ms) = self.fencing_deferral_ms(env, &graph) {
+        if let Some(left_ms) = self.deferral_ms(env, &graph) {
             let id = graph.id;
-            self.cx
-                .out
-                .log(format!("Deferring transition {id}: nodes scheduled for fencing may be about to join"));
-            self.cx.timers.start(Timer::DeferredFencing, env.now_ms, left_ms);
+            let nodes = if graph.fences() { "nodes scheduled for fencing" } else { "further nodes" };
+            self.cx.out.log(format!("Deferring transition {id}: {nodes} may be about to join"));
+            self.cx.timers.start(Timer::DeferredTransition, env.now_ms, left_ms);
         } else if graph.len() > 0 {
             self.begin_graph(graph);
         }
     }
 
-    /// How long a graph must wait because it would fence nodes that may be about to join.
-    fn fencing_deferral_ms(&self, env: &Env<'_>, graph: &Graph) -> Option<u64> {
+    /// How long a graph must wait for nodes that may be about to join, because it would fence them or start what they run.
+    fn deferral_ms(&self, env: &Env<'_>, graph: &Graph) -> Option<u64> {
         let left_ms = self.cx.quorum.grace_left_ms(env.now_ms)?;
-        (!self.cx.are_all_nodes_running() && graph.fences()).then_some(left_ms)
+        if self.cx.are_all_nodes_running() {
+            return None;
+        }
+
+        // As upstream, resources start as soon as the nodes that brought quorum have joined. If only the votes have changed,
+        // as with a quorum device, the whole wait applies.
+        let have_joined = self.cx.peers.have_newcomers_arrived(env.now_ms);
+        let starts_too_early = !have_joined && !graph.activations().is_empty();
+        (graph.fences() || starts_too_early).then_some(left_ms)
     }
 
     fn begin_graph(&mut self, mut graph: Graph) {

@@ -2,9 +2,9 @@
 
 use cib_model::ClusterOptions;
 
-/// How long a DC that has just gained quorum waits before it fences, in ms (as upstream). Nodes tend to come back together,
-/// and the first of them must not get the others fenced.
-const FENCING_GRACE_MS: u64 = 5_000;
+/// How long a DC that has just gained quorum waits for further nodes, in ms (as upstream). Nodes tend to come back together,
+/// and the first of them must not get the others fenced, or their resources started a second time.
+pub(super) const GRACE_MS: u64 = 5_000;
 
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Quorum {
@@ -19,7 +19,7 @@ pub(crate) enum Quorum {
 
 impl Quorum {
     pub fn gained(now_ms: u64, is_dc: bool) -> Quorum {
-        Quorum::Held { grace_until_ms: if is_dc { now_ms + FENCING_GRACE_MS } else { 0 } }
+        Quorum::Held { grace_until_ms: if is_dc { now_ms + GRACE_MS } else { 0 } }
     }
 
     pub fn is_held(self) -> bool {

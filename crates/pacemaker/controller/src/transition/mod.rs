@@ -170,7 +170,7 @@ impl Transitions {
             return false;
         }
         self.scheduling = None;
-        cx.timers.stop(Timer::DeferredFencing);
+        cx.timers.stop(Timer::DeferredTransition);
 
         let interval_ms = env.options().interval_ms("cluster-recheck-interval").unwrap_or(DEFAULT_RECHECK_MS);
         let regular_ms = (interval_ms > 0).then_some(interval_ms);

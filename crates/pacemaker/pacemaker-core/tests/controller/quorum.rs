@@ -167,3 +167,39 @@ fn a_member_that_is_lost_before_the_first_election_is_fenced() {
 
     assert!(cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n2"));
 }
+
+/// A cluster without fencing in which n1 is the DC, and waits for quorum.
+fn unfenced_lone_dc() -> Cluster {
+    let mut cluster = Cluster::new(&on_n2("stonith-enabled=false", &primitive("A", "")));
+    cluster.form(&[NodeId(1)]);
+    cluster.wait(30_000);
+    cluster
+}
+
+/// Pacemaker 2.1.5 schedules 5 s after it has gained quorum, unless a controller joins earlier.
+#[test]
+fn starts_wait_after_gaining_quorum_if_no_controller_joins() {
+    for members in [&[1][..], &[1, 2], &[1, 2, 3]] {
+        let mut cluster = unfenced_lone_dc();
+        set_ring(&mut cluster, members, true);
+        cluster.wait(4_500);
+        assert_eq!(cluster.labels(NodeId(1)), ["probe"], "{members:?}");
+
+        cluster.wait(1_000);
+        assert_eq!(cluster.labels(NodeId(1)), ["probe", "start"], "{members:?}");
+    }
+}
+
+#[test]
+fn starts_follow_at_once_when_the_node_that_brought_quorum_has_joined() {
+    let mut cluster = unfenced_lone_dc();
+    set_ring(&mut cluster, &[1, 2], true);
+    cluster.wait(2_000);
+
+    cluster.hung.remove(&NodeId(2));
+    cluster.form(&[NodeId(1), NodeId(2)]);
+    cluster.wait(100);
+
+    assert_eq!(cluster.labels(NodeId(1)), ["probe"]);
+    assert_eq!(cluster.labels(NodeId(2)), ["probe", "start"]);
+}
