@@ -287,8 +287,13 @@ pub(crate) fn calldata(message: Element<'_>) -> Option<Element<'_>> {
     message.child("cib_calldata").and_then(|data| data.children().next())
 }
 
-/// Parses the change request in a message; `None` for an unknown operation.
-pub fn request_of<'a>(message: &'a Document, written: &'a str) -> Option<Request<'a>> {
+/// The groups of the user who has sent a message.
+pub fn groups_in(message: &Document) -> Vec<String> {
+    GROUPS.read(message.root_element()).unwrap_or_default().0
+}
+
+/// Parses the change request in a message; `None` for an unknown operation. `groups` come from [`groups_in`].
+pub fn request_of<'a>(message: &'a Document, groups: &'a [String], written: &'a str) -> Option<Request<'a>> {
     let root = message.root_element();
     let attr = |name| root.attr(name).unwrap_or("");
     Some(Request {
@@ -299,7 +304,7 @@ pub fn request_of<'a>(message: &'a Document, written: &'a str) -> Option<Request
         origin: attr("src"),
         client: attr("cib_clientname"),
         user: attr("cib_user"),
-        rights_of: User { name: attr("cib_user"), groups: attr(GROUPS.name) },
+        rights_of: User { name: attr("cib_user"), groups },
         written,
         keep_version: is_copy(root),
     })

@@ -13,7 +13,7 @@ use xml::{Changes, Document, Element};
 
 use crate::disks::{Disks, Kept};
 use crate::lineage::Lineage;
-use crate::message::{self, calldata, is_copy, request_of};
+use crate::message::{self, calldata, groups_in, is_copy, request_of};
 use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch_between, perform};
 use crate::schema::{self, Fault};
 use crate::split_merge::meet;
@@ -422,7 +422,7 @@ impl Replica {
 
         self.transfers.note(message);
         self.cib.share();
-        let (mut events, error, data) = match request_of(message, moment.written) {
+        let (mut events, error, data) = match request_of(message, &groups_in(message), moment.written) {
             None => (Vec::new(), Some(CibError::Unsupported), None),
             Some(request) => match perform(&self.cib, &request) {
                 Ok(outcome) => {
@@ -590,7 +590,7 @@ fn with_changes(copy: Element<'_>, changes: &[Document], moment: &Moment<'_>) ->
     let mut cib = copy.document().extract(copy.id());
     for change in changes {
         cib.share();
-        if let Some(request) = request_of(change, moment.written)
+        if let Some(request) = request_of(change, &groups_in(change), moment.written)
             && let Ok(outcome) = perform(&cib, &request)
         {
             cib = outcome.cib;

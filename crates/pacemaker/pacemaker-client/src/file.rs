@@ -219,8 +219,8 @@ pub(crate) fn acting_user() -> String {
     std::env::var("CIB_user").unwrap_or_default()
 }
 
-fn groups_of(user: &str) -> String {
-    if user.is_empty() { String::new() } else { sys::accounts::groups_of(user).join(" ") }
+fn groups_of(user: &str) -> Vec<String> {
+    if user.is_empty() { Vec::new() } else { sys::accounts::groups_of(user) }
 }
 
 #[cfg(test)]

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use attributes::Update;
 use attributes::status::Status;
 use cib::acl::{Rights, User};
-use cib::message::request_of;
+use cib::message::{groups_in, request_of};
 use cib::{Operation, Request, options};
-use pacemaker_wire::own::cib::GROUPS;
+use pacemaker_wire::own::cib::{GROUPS, GroupNames};
 use xml::{Document, Element};
 
 use crate::clients::{Client, Request as ClientRequest, Service, Watcher};
@@ -18,12 +18,12 @@ pub(crate) fn has_rules_for(shared: &Shared, user: &str) -> bool {
 }
 
 /// Records the user in a client's message.
-pub(crate) fn name_user(message: &mut Document, client: &Client, groups: Option<&str>) {
+pub(crate) fn name_user(message: &mut Document, client: &Client, groups: Option<&[String]>) {
     let (top, user) = (message.root(), user_of(message, client).to_string());
     message.set_attr(top, "cib_user", &user);
     message.remove_attr(top, GROUPS.name);
     if let Some(groups) = groups {
-        message.set_attr(top, GROUPS.name, groups);
+        GROUPS.write(message, &GroupNames(groups.to_vec()));
     }
 }
 
@@ -33,8 +33,8 @@ pub(crate) fn readable_cib(
     message: &Document,
     cib: &Document,
 ) -> Result<Option<Document>, base::CibError> {
-    let root = message.root_element();
-    let (name, groups) = (root.attr("cib_user").unwrap_or(""), root.attr(GROUPS.name).unwrap_or(""));
+    let name = message.root_element().attr("cib_user").unwrap_or("");
+    let groups = &groups_in(message);
     Rights::of(&shared.cib, User { name, groups }).map(|rights| rights.readable(cib)).transpose()
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn readable_cib(
 /// a change that cannot succeed.
 pub(crate) fn is_forbidden(shared: &Shared, change: &Document) -> bool {
     let written = shared.written_now();
-    request_of(change, &written).is_some_and(|request| refuses(shared, &request))
+    request_of(change, &groups_in(change), &written).is_some_and(|request| refuses(shared, &request))
 }
 
 fn refuses(shared: &Shared, request: &Request<'_>) -> bool {
@@ -53,7 +53,7 @@ fn refuses(shared: &Shared, request: &Request<'_>) -> bool {
 /// The rights of the user who makes a request; `None` if no ACLs restrict that user.
 fn rights_for(shared: &Shared, request: &ClientRequest) -> Option<Rights> {
     let name = requester(shared, request)?;
-    Rights::of(&shared.cib, User { name, groups: request.groups.as_deref().unwrap_or("") })
+    Rights::of(&shared.cib, User { name, groups: request.groups.as_deref().unwrap_or_default() })
 }
 
 /// The user on whose behalf a request is made.
@@ -133,7 +133,7 @@ fn cib_with(
 pub(crate) fn may_not_command(
     shared: &Shared,
     client: &Client,
-    groups: Option<&str>,
+    groups: Option<&[String]>,
     message: &Document,
 ) -> bool {
     let (user, message) = (user_of(message, client), message.root_element());
@@ -159,7 +159,7 @@ pub(crate) fn may_not_command(
             origin: &shared.identity.name,
             client: &client.name,
             user,
-            rights_of: User { name: user, groups: groups.unwrap_or("") },
+            rights_of: User { name: user, groups: groups.unwrap_or_default() },
             written: "",
             keep_version: false,
         },

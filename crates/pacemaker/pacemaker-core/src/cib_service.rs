@@ -116,7 +116,8 @@ fn cib_operation(shared: &mut Shared, request: &Request, mut message: Document, 
 /// Dry run: replies with the CIB that a change would produce.
 fn try_change(shared: &mut Shared, message: &Document) {
     let written = shared.written_now();
-    let Some(request) = cib::message::request_of(message, &written) else { return };
+    let groups = cib::message::groups_in(message);
+    let Some(request) = cib::message::request_of(message, &groups, &written) else { return };
     match cib::perform(&shared.cib, &request) {
         Ok(outcome) => match acl::readable_cib(shared, message, &outcome.cib) {
             Ok(part) => cib_reply(shared, message, 0, Some(part.as_ref().unwrap_or(&outcome.cib))),

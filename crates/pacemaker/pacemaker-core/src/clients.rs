@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
-use crate::recording::format::maybe;
+use crate::recording::format::{group_names, maybe};
 
 /// The cluster user, which has the same privileges as root.
 pub const DAEMON_USER: &str = "hacluster";
@@ -57,8 +57,7 @@ pub(crate) struct Proxied {
 #[derive(Debug, Clone)]
 pub(crate) struct Watcher {
     pub user: String,
-    /// Separated by spaces.
-    pub groups: String,
+    pub groups: Vec<String>,
 }
 
 /// A client request.
@@ -71,8 +70,9 @@ pub struct Request {
     /// `None` when the text is not XML.
     #[serde(with = "maybe")]
     pub message: Option<Document>,
-    /// Groups of the user that [`Pacemaker::asks_groups_for`](crate::Pacemaker::asks_groups_for) names, separated by spaces.
-    pub groups: Option<String>,
+    /// Groups of the user that [`Pacemaker::asks_groups_for`](crate::Pacemaker::asks_groups_for) names.
+    #[serde(default, with = "group_names")]
+    pub groups: Option<Vec<String>>,
 }
 
 /// A message to a client.

@@ -9,7 +9,7 @@ use controller::Age;
 use pacemaker_core::{Config, Group, Identity, Input, Members, Now, Output, Pacemaker, Request, Service};
 use xml::Document;
 
-/// `reader` may read everything except the device `hidden`, and may change `shown`.
+/// `reader` may read everything except the device `hidden`, and may change `shown`. Two groups may change the options.
 const CIB: &str = "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0'>\
     <configuration><crm_config><cluster_property_set id='o'><nvpair id='acl' name='enable-acl' value='true'/>\
     </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/></nodes><resources>\
@@ -17,6 +17,8 @@ const CIB: &str = "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' e
     </resources><constraints/><acls><acl_role id='r'><acl_permission id='p1' kind='read' xpath='/cib'/>\
     <acl_permission id='p2' kind='deny' xpath=\"//primitive[@id='hidden']\"/>\
     <acl_permission id='p3' kind='write' reference='shown'/></acl_role>\
+    <acl_role id='w'><acl_permission id='p4' kind='write' object-type='crm_config'/></acl_role>\
+    <acl_group id='admins'><role id='w'/></acl_group><acl_group id='g' name='domain ops'><role id='w'/></acl_group>\
     <acl_target id='reader'><role id='r'/></acl_target></acls></configuration><status/></cib>";
 const ROOT: u64 = 1;
 const READER: u64 = 2;
@@ -121,6 +123,24 @@ fn notifications_have_only_what_the_user_may_read() {
     assert!(!reader.contains("hidden"), "{reader}");
     let [_, reader] = node.describe(ROOT, "shown", 0);
     assert!(reader.contains("cib_diff_notify") && reader.contains("description=\"new\""), "{reader}");
+}
+
+#[test]
+fn a_group_name_with_a_space_is_one_name() {
+    let data = Document::parse("<nvpair id='acl' value='yes'/>").unwrap();
+    let change = cib::message::change("", 1, Operation::Modify, Some("crm_config"), 0, Some(&data));
+
+    for (group, may_write) in [("admins", true), ("printer admins", false), ("domain ops", true)] {
+        let outputs = Node::new().handle(Input::Request(Request {
+            service: Service::CibReadWrite,
+            conn: READER,
+            id: 1,
+            wants_response: true,
+            message: Some(change.clone()),
+            groups: Some(vec![group.into()]),
+        }));
+        assert_eq!(outputs.iter().any(|output| matches!(output, Output::Save { .. })), may_write, "{group}");
+    }
 }
 
 #[test]

@@ -13,7 +13,7 @@ use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
 use event_log::{Entry, Event};
 use pacemaker_core::recording::Origin;
 use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Restored, SavedStatus};
-use pacemaker_wire::own::cib::GROUPS;
+use pacemaker_wire::own::cib::{GROUPS, GroupNames};
 use remote_transport::Links;
 use runner::{Ended, Runner, own_agents};
 use sys::background::{JobEnd, Jobs};
@@ -497,7 +497,7 @@ impl Daemon {
                 let text = format!("Ignoring a request of user {user}: the name service does not answer");
                 return self.log.warning("pacemakerd", &text);
             };
-            request.groups = Some(groups.join(" "));
+            request.groups = Some(groups);
         }
         self.handle_input(Input::Request(request));
         self.pump();
@@ -632,7 +632,7 @@ impl Daemon {
         if group == Group::Cib
             && let Some(user) = self.pacemaker.asks_groups_of(&content)
         {
-            GROUPS.write(&mut content, &groups_of(&user).unwrap_or_default());
+            GROUPS.write(&mut content, &GroupNames(groups_of(&user).unwrap_or_default()));
         }
         self.handle_input(Input::Message { group, node, from, content });
     }

@@ -60,7 +60,7 @@ pub fn accepted(before: &Document, after: &Document, is_live: bool) -> Result<Do
         false => std::env::var("CIB_user").ok(),
     };
     let user = user.unwrap_or_default();
-    let groups = if user.is_empty() { String::new() } else { sys::accounts::groups_of(&user).join(" ") };
+    let groups = if user.is_empty() { Vec::new() } else { sys::accounts::groups_of(&user) };
     let mut wanted = after.clone();
     if cib::schema::refuse_newer_words(before, after).is_err() {
         // If this fails, the validation below gives the reason.

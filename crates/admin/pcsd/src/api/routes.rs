@@ -62,7 +62,7 @@ pub async fn call_v1(
     params: Value,
 ) -> Value {
     let owner = user.name.clone();
-    let user = acting_for(user, headers);
+    let user = acting_for(user, headers).await;
     let call = Call { command: command.into(), is_old: true, params, request_timeout: None };
     let Some(id) = shared.tasks.create(&owner, peer.address, user, Value::Null, call) else {
         return answer("exception", Some("Too many concurrent calls"), json!([]), Value::Null);

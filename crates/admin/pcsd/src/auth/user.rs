@@ -25,6 +25,30 @@ pub struct User {
     pub groups: Vec<String>,
 }
 
+impl User {
+    /// The value of `CIB_user_groups`, in which spaces separate the names. A name that contains white space is omitted,
+    /// because the receiver would take its words for other groups.
+    pub fn group_list(&self) -> String {
+        let names = self.groups.iter().map(String::as_str);
+        names.filter(|name| !name.contains(char::is_whitespace)).collect::<Vec<_>>().join(" ")
+    }
+
+    /// A user that another node has named with [`User::group_list`]. The omitted groups are looked up on this node, because
+    /// an ACL may deny something to them.
+    pub async fn forwarded(name: &str, group_list: &str) -> User {
+        let mut groups = groups_of(name).await;
+        groups.retain(|group| group.contains(char::is_whitespace));
+        groups.extend(group_list.split_whitespace().map(str::to_owned));
+        User { name: name.to_owned(), groups }
+    }
+}
+
+/// A directory service may be slow, and must not block other connections.
+async fn groups_of(user: &str) -> Vec<String> {
+    let user = user.to_owned();
+    tokio::task::spawn_blocking(move || sys::accounts::groups_of(&user)).await.unwrap_or_default()
+}
+
 /// Why a login is refused. The reason is logged, but not disclosed to the client.
 #[derive(Debug, thiserror::Error)]
 pub enum Refusal {
@@ -64,10 +88,7 @@ pub async fn by_password(name: &str, password: &str) -> Result<User, Refusal> {
 /// # Errors
 /// [`Refusal::Group`].
 pub async fn member(name: &str) -> Result<User, Refusal> {
-    let asked = name.to_owned();
-    // A directory service may be slow, and must not block other connections.
-    let groups = tokio::task::spawn_blocking(move || sys::accounts::groups_of(&asked)).await;
-    let groups = groups.unwrap_or_default();
+    let groups = groups_of(name).await;
     if groups.iter().any(|group| group == GROUP) {
         Ok(User { name: name.to_owned(), groups })
     } else {

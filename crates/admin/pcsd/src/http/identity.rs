@@ -75,7 +75,7 @@ pub async fn caller(shared: &AppState, peer: &Peer, headers: &HeaderMap) -> Opti
 
 /// The user on whose behalf a request runs. The superuser may act as another user through the cookies `CIB_user` and
 /// `CIB_user_groups`; the latter is a space-separated list in base64.
-pub fn acting_for(user: User, headers: &HeaderMap) -> User {
+pub async fn acting_for(user: User, headers: &HeaderMap) -> User {
     use base64::Engine as _;
     if user.name != access::SUPERUSER {
         return user;
@@ -83,8 +83,7 @@ pub fn acting_for(user: User, headers: &HeaderMap) -> User {
     let Some(name) = cookie(headers, "CIB_user").filter(|name| !name.is_empty()) else { return user };
     let groups = cookie(headers, "CIB_user_groups").unwrap_or("");
     let groups = base64::engine::general_purpose::STANDARD.decode(groups).unwrap_or_default();
-    let groups = String::from_utf8_lossy(&groups).split_whitespace().map(str::to_owned).collect();
-    User { name: name.to_owned(), groups }
+    User::forwarded(name, &String::from_utf8_lossy(&groups)).await
 }
 
 pub const SESSION_COOKIE: &str = "pcsd.sid";

@@ -58,7 +58,7 @@ fn own(program: &str) -> Command {
 /// The same, run under a user's ACLs.
 pub fn as_user(user: &User, program: &str) -> Command {
     let mut command = own(program);
-    command.env("CIB_user", &user.name).env("CIB_user_groups", user.groups.join(" "));
+    command.env("CIB_user", &user.name).env("CIB_user_groups", user.group_list());
     command
 }
 

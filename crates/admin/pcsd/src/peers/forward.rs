@@ -111,7 +111,7 @@ fn identity(user: &User) -> Result<String, SendError> {
     if user.name.is_empty() || !user.name.chars().all(fits) {
         return Err(SendError::UserName(user.name.clone()));
     }
-    let groups = base64::engine::general_purpose::STANDARD.encode(user.groups.join(" "));
+    let groups = base64::engine::general_purpose::STANDARD.encode(user.group_list());
     Ok(format!("CIB_user={};CIB_user_groups={groups}", user.name))
 }
 
@@ -152,6 +152,13 @@ pub fn tokens_request(directory: &Path, names: &[String]) -> Request {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_group_name_with_a_space_is_not_forwarded() {
+        let groups = ["haclient", "printer admins", "ops"].map(String::from).to_vec();
+        let cookies = identity(&User { name: "ana".into(), groups }).unwrap();
+        assert_eq!(cookies, "CIB_user=ana;CIB_user_groups=aGFjbGllbnQgb3Bz");
+    }
 
     #[test]
     fn nobody_becomes_the_superuser_by_an_odd_name() {

@@ -63,7 +63,7 @@ async fn remote_call(
         shared.log.info(&format!("{name} from {}: 401, no valid token", peer.address));
         return unauthorized();
     };
-    let user = acting_for(user, &headers);
+    let user = acting_for(user, &headers).await;
     let begun = Instant::now();
     let response = answer(&shared, &user, &name, query, request.into_body()).await;
     let (code, ms) = (response.status().as_u16(), begun.elapsed().as_millis());
@@ -125,7 +125,7 @@ async fn answer(
 async fn run_pcs(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
     let headers = request.headers().clone();
     let Some(user) = caller(&shared, &peer, &headers).await else { return unauthorized() };
-    let user = acting_for(user, &headers);
+    let user = acting_for(user, &headers).await;
     let form = match body(&shared, &user, request.into_body()).await {
         Ok(body) => fields(&body),
         Err(code) => return code.into_response(),

@@ -92,9 +92,10 @@ impl Observed {
     pub fn is_read_only_for(&self, user: &User) -> bool {
         match &self.scene {
             ClusterState::Running(running) if !self.is_filtered => {
-                let groups = user.groups.join(" ");
-                let rights =
-                    cib::acl::Rights::of(&running.cib, cib::acl::User { name: &user.name, groups: &groups });
+                let rights = cib::acl::Rights::of(
+                    &running.cib,
+                    cib::acl::User { name: &user.name, groups: &user.groups },
+                );
                 rights.is_some_and(|rights| !rights.may_write())
             }
             _ => self.has_no_write_access,
@@ -116,9 +117,8 @@ impl Observed {
 /// Whether the user may read the root of the CIB and is denied nothing. A `deny` counts even if it matches nothing today,
 /// because it may match a deleted resource in the event log or in a checkpoint.
 fn reads_everything(running: &Running, user: &User) -> bool {
-    let groups = user.groups.join(" ");
     let Some(rights) =
-        cib::acl::Rights::of(&running.cib, cib::acl::User { name: &user.name, groups: &groups })
+        cib::acl::Rights::of(&running.cib, cib::acl::User { name: &user.name, groups: &user.groups })
     else {
         return true;
     };

@@ -21,13 +21,12 @@ const PRIVILEGED: [&str; 2] = ["root", "hacluster"];
 #[derive(Debug, Clone, Copy, Default)]
 pub struct User<'a> {
     pub name: &'a str,
-    /// The user's group names, separated by spaces.
-    pub groups: &'a str,
+    pub groups: &'a [String],
 }
 
 impl<'a> User<'a> {
     pub fn named(name: &'a str) -> Self {
-        User { name, groups: "" }
+        User { name, groups: &[] }
     }
 
     /// Whether this user is exempt from ACLs, regardless of the CIB.
@@ -36,7 +35,7 @@ impl<'a> User<'a> {
     }
 
     fn is_in(&self, group: &str) -> bool {
-        self.groups.split_whitespace().any(|name| name == group)
+        self.groups.iter().any(|name| name == group)
     }
 }
 

@@ -32,20 +32,21 @@ fn cib() -> Document {
     cib
 }
 
-fn rights(name: &str, groups: &str) -> Rights {
-    Rights::of(&cib(), User { name, groups }).unwrap()
+fn rights(name: &str, groups: &[&str]) -> Rights {
+    let groups: Vec<String> = groups.iter().map(ToString::to_string).collect();
+    Rights::of(&cib(), User { name, groups: &groups }).unwrap()
 }
 
 /// The result of a change that replaces `old` with `new` in the CIB's text.
-fn change(who: (&str, &str), old: &str, new: &str) -> Result<(), CibError> {
+fn change(who: (&str, &[&str]), old: &str, new: &str) -> Result<(), CibError> {
     assert!(CIB.contains(old), "{old}");
     let mut changed = Document::parse(&CIB.replacen(old, new, 1)).unwrap();
     crate::strip_text(&mut changed);
     rights(who.0, who.1).permit(&cib(), &changed, None)
 }
 
-const ANA: (&str, &str) = ("ana", "users");
-const KEEPER: (&str, &str) = ("leo", "users keepers");
+const ANA: (&str, &[&str]) = ("ana", &["users"]);
+const KEEPER: (&str, &[&str]) = ("leo", &["users", "keepers"]);
 
 #[test]
 fn acls_apply_if_enabled_and_never_to_administrators() {
@@ -78,12 +79,12 @@ fn a_lower_or_conditional_set_does_not_disable_acls() {
 
 #[test]
 fn acls_limit_reads() {
-    let seen = rights("ana", "").readable(&cib()).unwrap();
+    let seen = rights("ana", &[]).readable(&cib()).unwrap();
     let text = seen.to_text();
     assert!(text.contains("target-role") && !text.contains("passwd"), "{text}");
-    assert!(matches!(rights("nobody", "users").readable(&cib()), Err(CibError::Denied)));
-    assert!(matches!(rights("eva", "").readable(&cib()), Err(CibError::Denied)));
-    let seen = rights("leo", "keepers").readable(&cib()).unwrap().to_text();
+    assert!(matches!(rights("nobody", &["users"]).readable(&cib()), Err(CibError::Denied)));
+    assert!(matches!(rights("eva", &[]).readable(&cib()), Err(CibError::Denied)));
+    let seen = rights("leo", &["keepers"]).readable(&cib()).unwrap().to_text();
     assert!(seen.starts_with("<cib><configuration><resources><primitive id=\"db\" class"), "{seen}");
     assert!(!seen.contains("batch-limit") && !seen.contains("acls"), "{seen}");
 }
@@ -93,9 +94,9 @@ fn acls_limit_writes() {
     let stop = ("name=\"target-role\" value=\"Started\"", "name=\"target-role\" value=\"Stopped\"");
     assert_eq!(change(ANA, stop.0, stop.1), Ok(()));
     assert_eq!(change(KEEPER, stop.0, stop.1), Ok(()));
-    assert_eq!(change(("nobody", "users"), stop.0, stop.1), Err(CibError::Denied));
+    assert_eq!(change(("nobody", &["users"]), stop.0, stop.1), Err(CibError::Denied));
     // A deny rule that cannot be parsed denies everything.
-    assert_eq!(change(("eva", ""), stop.0, stop.1), Err(CibError::Denied));
+    assert_eq!(change(("eva", &[]), stop.0, stop.1), Err(CibError::Denied));
     for (old, new) in [
         ("value=\"5\"", "value=\"6\""),
         ("value=\"5\"", "value=\"5\" score=\"1\""),

@@ -222,8 +222,8 @@ fn acls_apply_to_the_requesting_user() {
     let patch = make_patchset(&cib, &made).unwrap();
     let more = Document::parse(&DUMMY.replace("'a'", "'c'")).unwrap();
     let property = Document::parse("<nvpair id='e' value='false'/>").unwrap();
-    for (name, groups, is_permitted) in [("root", "", true), ("ana", "", true), ("eva", "users", false)] {
-        let rights_of = User { name, groups };
+    for (name, is_permitted) in [("root", true), ("ana", true), ("eva", false)] {
+        let rights_of = User::named(name);
         let by_user = |request: Request<'_>| {
             perform(&cib, &Request { rights_of, ..request }).map_err(|failure| failure.error).map(|_| ())
         };

@@ -172,3 +172,19 @@ pub(crate) mod maybe {
         Option::<String>::deserialize(from)?.map(|text| read(&text)).transpose()
     }
 }
+
+/// A user's groups, in the notation of the messages between nodes.
+pub(crate) mod group_names {
+    use pacemaker_wire::own::Value;
+    use pacemaker_wire::own::cib::GroupNames;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub fn serialize<S: Serializer>(names: &Option<Vec<String>>, to: S) -> Result<S::Ok, S::Error> {
+        names.clone().map(|names| GroupNames(names).encode()).serialize(to)
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>, D::Error> {
+        let text = Option::<String>::deserialize(from)?;
+        Ok(text.and_then(|text| GroupNames::decode(&text)).map(|names| names.0))
+    }
+}

@@ -53,7 +53,7 @@ impl Remotes {
             return remote.connection.close_session(session);
         };
         // A local user of the same name must not lend it groups.
-        let groups = Some(String::new());
+        let groups = Some(Vec::new());
         cx.ask(Effect::Request(Request { service, conn, id, wants_response, message, groups }));
     }
 

@@ -20,7 +20,7 @@ pub const WITH_QUORUM: Flag = Flag::new("relevo_quorate", "1");
 /// Marks a request that has changed the configuration, while its reply is pending.
 pub const CONFIGURES: Flag = Flag::new("relevo_configures", "1");
 /// The groups of `cib_user` as resolved on the client's node, so that all nodes decide alike.
-pub const GROUPS: Field<Vec<String>> = Field::new("relevo_groups");
+pub const GROUPS: Field<GroupNames> = Field::new("relevo_groups");
 /// A text for the user. It is set on a request and copied to the reply.
 pub const WARNING: Field<String> = Field::new("relevo_warning");
 
@@ -32,6 +32,48 @@ pub const KEPT: Field<DiskReport> = Field::new("relevo_kept");
 pub const OFFER: Field<BTreeSet<NodeId>> = Field::new("relevo_saved_status");
 /// In the answer to a comparison of digests: the node's time, in seconds since 1970.
 pub const TIME: Field<i64> = Field::new("relevo_time_s");
+
+/// The names of a user's groups, separated by spaces.
+///
+/// White space within a name is written as its hexadecimal code between colons: `domain:20:admins`. The group database
+/// allows no colon in a name, so releases up to 0.3.0, which know no escapes, cannot mistake that for another group.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct GroupNames(pub Vec<String>);
+
+impl GroupNames {
+    fn escape(name: &str) -> String {
+        let mut word = String::new();
+        for character in name.chars() {
+            if character == ':' || character.is_whitespace() || character.is_control() {
+                word += &format!(":{:x}:", u32::from(character));
+            } else {
+                word.push(character);
+            }
+        }
+        word
+    }
+
+    fn unescape(word: &str) -> Option<String> {
+        let mut parts = word.split(':');
+        let mut name = parts.next()?.to_string();
+        while let Some(code) = parts.next() {
+            name.push(char::from_u32(u32::from_str_radix(code, 16).ok()?)?);
+            name += parts.next()?;
+        }
+        Some(name)
+    }
+}
+
+impl Value for GroupNames {
+    fn encode(&self) -> String {
+        self.0.iter().map(|name| GroupNames::escape(name)).collect::<Vec<_>>().encode()
+    }
+
+    fn decode(text: &str) -> Option<GroupNames> {
+        let name = |word: &str| GroupNames::unescape(word).unwrap_or_else(|| word.to_string());
+        Some(GroupNames(text.split_whitespace().map(name).collect()))
+    }
+}
 
 /// The digests of the earlier configurations from which a copy derives, oldest first. Releases up to 0.2.0 send none.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

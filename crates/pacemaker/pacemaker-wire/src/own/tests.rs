@@ -81,3 +81,16 @@ fn the_fields_that_0_2_0_added_are_understood() {
 fn a_word_of_a_later_release_does_not_declare_a_node_down() {
     assert_eq!(AccountEntry::decode("retired"), Some(AccountEntry::Joined));
 }
+
+#[test]
+fn a_group_name_travels_as_one_word() {
+    let names = ["AD\\ops", "100%", "printer admins", "a\u{a0}b\tc", "a:20:b"];
+    let groups = cib::GroupNames(names.map(String::from).to_vec());
+    let text = groups.encode();
+
+    // Earlier releases split the text at white space, and compare the words as they are.
+    let words: Vec<&str> = text.split_whitespace().collect();
+    assert_eq!(words.len(), names.len());
+    assert_eq!(words[..2], names[..2]);
+    assert_eq!(cib::GroupNames::decode(&text), Some(groups));
+}
