@@ -44,6 +44,10 @@ impl TicketConstraint {
     pub fn permits(&self) -> bool {
         self.granted && !self.standby
     }
+
+    pub(crate) fn forbids_running(&self) -> bool {
+        !self.permits() && (self.role != Some(Role::Promoted) || self.loss_policy == LossPolicy::Stop)
+    }
 }
 
 pub(super) fn read<'a>(

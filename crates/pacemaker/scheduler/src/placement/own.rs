@@ -42,7 +42,7 @@ pub(crate) fn own_scores(state: &ClusterState, constraints: &Constraints) -> Tab
 
     let from_history =
         state.observed.bans.iter().map(|ban| (ban.resource, ban.node, ScoreReason::History(ban.reason)));
-    let from_tickets = constraints.tickets.enumerate().filter(|(_, ticket)| tickets::forbids_running(ticket));
+    let from_tickets = constraints.tickets.enumerate().filter(|(_, ticket)| ticket.forbids_running());
     for (resource, node, reason) in from_history
         .chain(from_tickets.map(|(index, ticket)| (ticket.resource, None, ScoreReason::Ticket(index))))
     {

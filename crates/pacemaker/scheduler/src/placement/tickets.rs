@@ -38,10 +38,6 @@ pub(crate) fn apply_losses(state: &mut ClusterState, constraints: &Constraints) 
     fencing::announce(state, |reason| *reason == FenceReason::TicketLost);
 }
 
-pub(super) fn forbids_running(ticket: &TicketConstraint) -> bool {
-    !ticket.permits() && (ticket.role != Some(Role::Promoted) || ticket.loss_policy == LossPolicy::Stop)
-}
-
 /// Whether a missing ticket leaves the scores of a resource alone. Fencing and freezing take the place of a stop, and concern only
 /// the role that the constraint names.
 pub(super) fn spares(state: &ClusterState, ticket: &TicketConstraint, resource: ResourceIdx) -> bool {

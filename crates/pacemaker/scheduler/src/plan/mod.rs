@@ -10,6 +10,7 @@
 
 mod access;
 mod causes;
+mod forfeits;
 mod goals;
 mod implications;
 mod loops;
@@ -124,6 +125,8 @@ pub(crate) struct Outline {
     pub probes: Vec<(ResourceIdx, NodeIdx)>,
     /// The starts that wait for a node to join.
     postponed: Vec<(Step, Obstacle)>,
+    /// The stops and demotions that no ordering may prevent.
+    forfeits: Solution<()>,
     pub unfencing: IndexVec<NodeIdx, Option<FenceReason>>,
     /// How the definition of each active primitive has changed.
     pub drift: IndexVec<ResourceIdx, Drift>,
@@ -183,7 +186,8 @@ fn outline(
         .collect();
     let unfencing = unfencing::due(state, placement, &access, &probes, &drift, recheck);
     let postponed = probes::postponed_starts(state, &probes, &access);
-    Outline { goals, access, probes, postponed, unfencing, drift }
+    let forfeits = forfeits::solve(state, constraints);
+    Outline { goals, access, probes, postponed, forfeits, unfencing, drift }
 }
 
 /// Whether `stop-all-resources` or a colocation leaves no node to the whole collective of a primitive.

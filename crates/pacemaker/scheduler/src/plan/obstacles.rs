@@ -125,11 +125,12 @@ pub(super) fn solve(
                 && state
                     .activity(need.dependent.resource)
                     .all(|presence| outline.access[presence.node].is_fenced());
-            if causes.has(need.dependent) && is_awaited && !is_implied {
+            let is_forfeited = !need.dependent.phase.raises_role() && outline.forfeits.has(need.dependent);
+            if causes.has(need.dependent) && is_awaited && !is_implied && !is_forfeited {
                 add_need(rules, need);
             }
             if need.bond == Bond::Lasting {
-                add_reverse(state, placement, outline, causes, rules, need);
+                add_reverse(state, outline, causes, rules, need);
             }
         }
     })
@@ -165,10 +166,9 @@ fn add_node(state: &ClusterState, outline: &Outline, rules: &mut Rules, step: St
 }
 
 /// A prerequisite keeps its role while a dependent cannot give up its own. An administrator who makes a dependent unmanaged takes
-/// over that responsibility, except within a group.
+/// over that responsibility, except within a group and between interleaved instances.
 fn add_reverse(
     state: &ClusterState,
-    placement: &Placement,
     outline: &Outline,
     causes: &Solution<Cause>,
     rules: &mut Rules,
@@ -178,8 +178,9 @@ fn add_reverse(
     let group =
         state.resource(leaving.resource).parent.filter(|parent| state.resource(*parent).as_group().is_some());
     let is_sibling = group.is_some() && group == state.resource(need.prerequisite.resource).parent;
-    let holds_back =
-        is_stuck(state, leaving) && (is_sibling || state.resource_state(leaving.resource).blocked.is_some());
+    let is_blocked = state.resource_state(leaving.resource).blocked.is_some();
+    let is_interleaved = matches!(need.scope, Scope::SameNode(_));
+    let holds_back = is_stuck(state, leaving) && (is_sibling || is_blocked || is_interleaved);
     // The stop of a launcher ends whatever it contains.
     let provider = need.prerequisite.resource;
     let launcher = Some(state.resource(provider).launcher.unwrap_or(provider));
@@ -194,7 +195,13 @@ fn add_reverse(
     if is_sibling && causes.has(need.prerequisite) {
         rules.all(&[leaving], need.prerequisite, Obstacle::Awaits(leaving));
     }
-    let is_cut_off = !is_contained && is_cut_off(state, placement, outline, need);
+    // An instance that is out of reach must not prevent recoveries in a frozen partition.
+    let is_cut_off = !is_contained
+        && !state.config.instances(state.config.top(leaving.resource)).is_empty()
+        && state.activity(leaving.resource).all(|presence| {
+            outline.access[presence.node] == Access::None
+                && state.node(presence.node).connection != Some(provider)
+        });
     for first in need.alternatives().0 {
         for step in
             state.config.primitives(first.resource).map(|primitive| first.phase.inverse().of(primitive))
@@ -208,25 +215,33 @@ fn add_reverse(
                 .any(|presence| state.resource_state(leaving.resource).active_on.contains(&presence.node));
             let is_dispensable = !is_beside
                 && (is_cut_off || (holds_back && state.resource(step.resource).instance.is_some()));
-            if causes.has(step) && !is_lost && !is_dispensable {
+            let is_released = outline.forfeits.has(step)
+                || (holds_back && !is_sibling && may_restart_below(state, outline, step, leaving.resource));
+            if causes.has(step) && !is_lost && !is_dispensable && !is_released {
                 rules.all(&[leaving], step, Obstacle::Awaits(leaving));
             }
         }
     }
 }
 
-/// Whether the dependent is out of reach, and is only one of several instances or has yet to move to the prerequisite's remote
-/// node. It must not keep the prerequisite running or promoted in a partition without quorum.
-fn is_cut_off(state: &ClusterState, placement: &Placement, outline: &Outline, need: &Need<'_>) -> bool {
-    let dependent = need.dependent.resource;
-    let provider = Some(need.prerequisite.resource);
-    let nodes = &state.resource_state(dependent).active_on;
-    let is_provided =
-        |node| state.node(node).connection == provider || state.config.node_launcher(node) == provider;
-    let is_instance = !state.config.instances(state.config.top(dependent)).is_empty();
+/// Whether a stop or demotion may go ahead below a blocked or unmanaged dependent, because it is part of a repair.
+fn may_restart_below(state: &ClusterState, outline: &Outline, step: Step, dependent: ResourceIdx) -> bool {
+    // The other dependents stop for a restart, and would stay down if an unmanaged one prevented it.
+    if state.resource_state(dependent).blocked.is_none() {
+        return outline.goals[step.resource].is_some_and(|goal| {
+            state.current_node(step.resource) == Some(goal.node)
+                && (step.phase == Phase::Stop || goal.role == Role::Promoted)
+        });
+    }
 
-    nodes.iter().all(|node| outline.access[*node] == Access::None && !is_provided(*node))
-        && (is_instance || placement.node(dependent).is_some_and(is_provided))
+    // A failed prerequisite serves nobody. Only between resources that run once does a blocked primitive suspend its recovery.
+    let resource = state.resource(step.resource);
+    let group = resource.parent.filter(|parent| state.resource(*parent).as_group().is_some());
+    let has_failed = state
+        .config
+        .primitives(group.unwrap_or(step.resource))
+        .any(|member| state.resource_state(member).failed);
+    has_failed && (resource.instance.is_some() || state.resource(dependent).parent.is_some())
 }
 
 /// Placement has given the promotion of a demoted instance to another, so that one has to wait for the demotion.

@@ -2,6 +2,8 @@
 
 mod interruptions;
 
+mod holding;
+
 mod loops;
 
 mod asymmetry;

@@ -1,0 +1,92 @@
+//! When a dependent that cannot stop keeps its prerequisite running.
+
+use super::planning::edited;
+use super::*;
+
+const AFTER_PROMOTION: &str = "first-action='promote' then-action='start'";
+
+/// The group of `ip` and `web` follows the promotion of `db` on `n1`. One member has failed to stop.
+fn with_blocked(member: &str, options: &'static str) -> Example {
+    let mut example = Example { options, ..Example::default() };
+    for id in ["ip", "web"] {
+        let results = if id == member { "start=0@1 stop=1@2" } else { "start=0@1" };
+        example = example.primitive(id, "").recorded(id, 1, results);
+    }
+    example.grouped("app").with_promotable("db", [100, 10]).order_with("db-clone", "app", AFTER_PROMOTION)
+}
+
+fn without_quorum(example: &Example) -> Schedule {
+    edited(example, |cib| {
+        cib.set_attr(cib.root(), "have-quorum", "0");
+    })
+}
+
+#[test]
+fn a_blocked_dependent_keeps_nothing_active_without_quorum() {
+    for options in ["no-quorum-policy=stop", "no-quorum-policy=demote"] {
+        for (blocked, stop) in [("ip", "web_stop_0 n1"), ("web", "ip_stop_0 n1")] {
+            assert_sequence(&without_quorum(&with_blocked(blocked, options)), &[stop, "db_demote_0 n1"]);
+        }
+    }
+}
+
+#[test]
+fn a_blocked_dependent_keeps_nothing_active_without_the_ticket() {
+    for policy in ["stop", "demote"] {
+        for (blocked, stop) in [("ip", "web_stop_0 n1"), ("web", "ip_stop_0 n1")] {
+            let mut example = with_blocked(blocked, "");
+            example.constraints += &format!(
+                "<rsc_ticket id='t' ticket='site' rsc='db-clone' rsc-role='Promoted' loss-policy='{policy}'/>"
+            );
+            assert_sequence(&example.schedule(), &[stop, "db_demote_0 n1"]);
+        }
+    }
+}
+
+#[test]
+fn a_stop_for_lack_of_quorum_waits_for_no_impossible_step() {
+    let example = Example::default()
+        .primitive("db", "")
+        .primitive("ip", "")
+        .recorded("db", 1, "start=0@1 stop=1@2")
+        .started("ip", 1, 0)
+        .order_with("db", "ip", "first-action='stop' then-action='stop' symmetrical='false'");
+    assert_eq!(calls(&without_quorum(&example)), ["stop ip n1"]);
+}
+
+/// As with Pacemaker 3.0.
+#[test]
+fn a_failed_instance_restarts_beside_a_blocked_dependent() {
+    let example = Example::default()
+        .cloned("web", "")
+        .primitive("ip", "")
+        .order("web-clone", "ip")
+        .recorded("web", 1, "start=0@1 monitor=1@2")
+        .started("web", 2, 0)
+        .recorded("ip", 1, "start=0@1 stop=1@2");
+    assert_eq!(calls(&example.schedule()), ["start web n1", "stop web n1"]);
+}
+
+/// These are the actions that Pacemaker 3.0 executes before its transition stalls.
+#[test]
+fn an_unmanaged_instance_keeps_its_partner_running() {
+    for meta in ["is-managed=false", "maintenance=true"] {
+        for (attributes, results, expected) in [
+            ("standby=on", "start=0@1", &[][..]),
+            ("shutdown=900", "start=0@1", &[]),
+            ("", "start=0@1 monitor=1@2", &["start dlm n1", "stop dlm n1"]),
+        ] {
+            let schedule = Example { attributes: attributes.into(), ..Example::default() }
+                .cloned("dlm", "interleave=true")
+                .cloned("fs", &format!("interleave=true {meta}"))
+                .order("dlm-clone", "fs-clone")
+                .recorded("dlm", 1, results)
+                .started("dlm", 2, 0)
+                .started("fs", 1, 0)
+                .started("fs", 2, 0)
+                .schedule();
+            assert_eq!(calls(&schedule), expected, "{meta} {attributes}");
+            assert!(!has(&schedule, "do_shutdown n1"));
+        }
+    }
+}
