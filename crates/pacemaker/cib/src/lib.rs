@@ -9,6 +9,7 @@ mod disks;
 mod edit;
 mod lineage;
 pub mod message;
+mod node_attributes;
 mod ops;
 pub mod options;
 mod patchset;
@@ -27,6 +28,7 @@ mod version;
 pub use disks::Kept;
 pub use edit::{as_update, rebase, with_a_twin};
 pub use lineage::{Lineage, from_file, to_file};
+pub use node_attributes::writes_only_node_attributes;
 pub use patchset::{apply_patchset, make_patchset, starts_from, with_versions};
 pub use pending_replies::{PendingReplies, Situation, Turn, hold, require_quorum};
 pub use perform::{

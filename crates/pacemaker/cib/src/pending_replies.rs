@@ -1,6 +1,6 @@
 //! Local clients that are waiting for their change to become durable, or for the replicas to be in sync.
 
-use pacemaker_wire::own::cib::{AGAIN, HOLD, WITH_QUORUM};
+use pacemaker_wire::own::cib::{AGAIN, HOLD, URGENT, WITH_QUORUM};
 use xml::Document;
 
 use crate::replica::Replica;
@@ -11,6 +11,9 @@ use crate::version::Epochs;
 const ANSWER_WAIT_MS: u64 = 15_000;
 /// How long a change waits for the replicas to be in sync: longer than an incomplete cluster needs to elect its DC.
 const HOLD_WAIT_MS: u64 = 30_000;
+/// The same for a node attribute. It covers a normal join, so that `pcs node unstandby` right after a start is not applied
+/// only to the outdated copy.
+const URGENT_HOLD_WAIT_MS: u64 = 1_000;
 /// Delay between the last change and the comparison of all copies, as upstream.
 const COMPARE_AFTER_MS: u64 = 5_000;
 /// Grace period after quorum loss before a node assumes that it is alone, in ms. A link flap ends within it, and the peers
@@ -111,7 +114,8 @@ impl PendingReplies {
 
     /// Records a client change that no node applied because the replicas differ.
     pub fn held(&mut self, now_ms: u64, change: Document) {
-        let until_ms = if self.held.len() < MAX_WAITING { now_ms + HOLD_WAIT_MS } else { now_ms };
+        let wait_ms = if URGENT.is_in(change.root_element()) { URGENT_HOLD_WAIT_MS } else { HOLD_WAIT_MS };
+        let until_ms = if self.held.len() < MAX_WAITING { now_ms + wait_ms } else { now_ms };
         self.held.push(Held { change, until_ms });
     }
 
@@ -277,6 +281,22 @@ mod tests {
         assert!(answers.poll(&at(1, 1, &replica)).is_none(), "the others may not have it");
         replica.handle_members(&[NodeId(1)]);
         assert!(answers.poll(&at(2, 1, &replica)).is_none());
+    }
+
+    #[test]
+    fn a_stalled_join_holds_a_node_attribute_only_briefly() {
+        let mut replica = replica();
+        replica.handle_members(&[NodeId(1), NodeId(2)]);
+        let mut attribute = change();
+        URGENT.set(&mut attribute);
+        let mut answers = PendingReplies::default();
+        answers.held(0, change());
+        answers.held(0, attribute);
+
+        let later = Situation { is_quorate: true, ..at(1_000, 0, &replica) };
+        let Some(Turn::Send(sent)) = answers.poll(&later) else { panic!("it waits") };
+        assert!(URGENT.is_in(sent.root_element()) && !HOLD.is_in(sent.root_element()));
+        assert!(answers.poll(&later).is_none());
     }
 
     #[test]

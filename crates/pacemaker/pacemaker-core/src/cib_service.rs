@@ -3,11 +3,11 @@
 
 use base::CibError;
 use cib::{Before, Operation, options};
-use pacemaker_wire::own::cib::WARNING;
+use pacemaker_wire::own::cib::{BY_AGENT, URGENT, WARNING};
 use xml::{Document, Element};
 
 use crate::acl::user_of;
-use crate::clients::{Request, Service, Watcher};
+use crate::clients::{Client, Request, Service, Watcher};
 use crate::shared::Shared;
 use crate::{acl, cib_sync, mixed_versions};
 
@@ -92,10 +92,7 @@ fn cib_operation(shared: &mut Shared, request: &Request, mut message: Document, 
             if operation == Operation::Upgrade || !shared.controller.foreign_members(&shared.cib).is_empty() {
                 cib::message::make_explicit(&mut message);
             }
-            cib::hold(&mut message, true);
-            if shared.controller.is_quorate() && has_corosync {
-                cib::require_quorum(&mut message);
-            }
+            choose_waits(shared, &client, &mut message, has_corosync);
             cib_sync::send_change(shared, message);
         }
         None if matches!(op, "cib_sync" | "cib_sync_one") => {
@@ -111,6 +108,27 @@ fn cib_operation(shared: &mut Shared, request: &Request, mut message: Document, 
         }
         None => cib_reply(shared, &message, CibError::Unsupported.code(), None),
     }
+}
+
+/// Marks a change with what its client waits for.
+///
+/// An agent's timeout runs while it waits, so a fault of another node would fail a healthy resource. The same holds for
+/// the hooks of a service, which set node attributes.
+fn choose_waits(shared: &Shared, client: &Client, change: &mut Document, has_corosync: bool) {
+    // Upstream's `pacemaker-remoted` and earlier releases do not identify their clients, most of which are agents.
+    let is_agent = BY_AGENT.read(change.root_element()).unwrap_or(client.proxied.is_some());
+    cib::hold(change, !is_agent);
+
+    if is_agent || writes_only_node_attributes(shared, change) {
+        URGENT.set(change);
+    } else if shared.controller.is_quorate() && has_corosync {
+        cib::require_quorum(change);
+    }
+}
+
+fn writes_only_node_attributes(shared: &Shared, change: &Document) -> bool {
+    cib::message::request_of(change, &cib::message::groups_in(change), &shared.written_now())
+        .is_some_and(|request| cib::writes_only_node_attributes(&shared.cib, &request))
 }
 
 /// Dry run: replies with the CIB that a change would produce.

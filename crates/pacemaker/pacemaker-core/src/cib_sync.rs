@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use base::{CibError, NodeId};
 use cib::{Kept, Situation, Turn};
-use pacemaker_wire::own::cib::{CONFIGURES, WARNING};
+use pacemaker_wire::own::cib::{CONFIGURES, URGENT, WARNING};
 use xml::{Document, Element};
 
 use crate::output::{Group, Output};
@@ -34,7 +34,7 @@ impl Durability {
         &mut self.answers
     }
 
-    /// A change from this node was applied or refused. Clients get the reply once the change is durable.
+    /// A change from this node was applied or refused. Unless it is urgent, its client gets the reply once it is durable.
     pub fn change_ended(
         &mut self,
         shared: &mut Shared,
@@ -53,7 +53,11 @@ impl Durability {
             return;
         }
         let Some(error) = error else {
-            self.answers.made(shared.now.ms, message.clone(), shared.cib.epochs(), self.save);
+            if URGENT.is_in(root) {
+                acknowledge(shared, message.clone());
+            } else {
+                self.answers.made(shared.now.ms, message.clone(), shared.cib.epochs(), self.save);
+            }
             return;
         };
         let name = |attribute| root.attr(attribute).unwrap_or("");
@@ -78,16 +82,12 @@ impl Durability {
                     // The change may also survive, so it is not reported as refused.
                     cib_service::cib_reply(shared, &change, CibError::Timeout.code(), None);
                 }
-                Turn::Answer { mut change, is_late } => {
+                Turn::Answer { change, is_late } => {
                     if is_late {
                         let text = "Acknowledged a CIB update that may not have been written to disk on enough nodes";
                         shared.log.error(LOG_NAME, text);
                     }
-
-                    if !is_quorate && CONFIGURES.is_in(change.root_element()) {
-                        WARNING.write(&mut change, &NO_QUORUM_WARNING.into());
-                    }
-                    cib_service::cib_reply(shared, &change, 0, None);
+                    acknowledge(shared, change);
                 }
             }
         }
@@ -105,6 +105,14 @@ impl Durability {
             shared.outbox.send(Group::Cib, None, kept.to_text());
         }
     }
+}
+
+/// Tells a client that its change has succeeded.
+fn acknowledge(shared: &mut Shared, mut change: Document) {
+    if !shared.controller.is_quorate() && CONFIGURES.is_in(change.root_element()) {
+        WARNING.write(&mut change, &NO_QUORUM_WARNING.into());
+    }
+    cib_service::cib_reply(shared, &change, 0, None);
 }
 
 /// Broadcasts a client's change.

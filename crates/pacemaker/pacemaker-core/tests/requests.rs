@@ -7,6 +7,7 @@ use base::iso8601::Zone;
 use cib::{Operation, options};
 use controller::Age;
 use pacemaker_core::{Config, Group, Identity, Input, Members, Now, Output, Pacemaker, Request, Service};
+use pacemaker_wire::own::cib::BY_AGENT;
 use xml::Document;
 
 /// `reader` may read everything except the device `hidden`, and may change `shown`. Two groups may change the options.
@@ -141,6 +142,52 @@ fn a_group_name_with_a_space_is_one_name() {
         }));
         assert_eq!(outputs.iter().any(|output| matches!(output, Output::Save { .. })), may_write, "{group}");
     }
+}
+
+/// The disk of this node never reports a write.
+#[test]
+fn only_agents_and_node_attributes_are_acknowledged_before_the_disk() {
+    const ATTRIBUTE: &str = "<node id='1'><instance_attributes id='s'><nvpair id='a' name='a' value='1'/>\
+        </instance_attributes></node>";
+    let property = |value| format!("<nvpair id='acl' value='{value}'/>");
+    let both = format!(
+        "<configuration><nodes>{ATTRIBUTE}</nodes><resources><primitive id='shown' description='x'/></resources>\
+         </configuration>"
+    );
+
+    let mut node = Node::new();
+    for (operation, section, data, is_agent, is_answered) in [
+        (Operation::Modify, "crm_config", property("yes"), false, false),
+        (Operation::Modify, "crm_config", property("yes"), false, false),
+        (Operation::Modify, "crm_config", property("on"), true, true),
+        (Operation::Modify, "nodes", ATTRIBUTE.into(), false, true),
+        (Operation::Modify, "nodes", ATTRIBUTE.into(), false, true),
+        (Operation::Modify, "configuration", "<nvpair id='a' value='2'/>".into(), false, true),
+        (Operation::Delete, "nodes", "<nvpair id='a'/>".into(), false, true),
+        (Operation::Modify, "configuration", both, false, false),
+        (Operation::Create, "nodes", "<node id='2' uname='n2'/>".into(), false, false),
+    ] {
+        let input = Document::parse(&data).unwrap();
+        let mut change = cib::message::change("", 1, operation, Some(section), 0, Some(&input));
+        BY_AGENT.write(&mut change, &is_agent);
+
+        let [answer, _] = node.ask(Service::CibReadWrite, ROOT, change);
+        assert_eq!(answer.contains("cib_rc=\"0\""), is_answered, "{data}: {answer}");
+        assert_eq!(answer.is_empty(), !is_answered, "{data}: {answer}");
+    }
+}
+
+#[test]
+fn an_agent_does_not_wait_for_a_node_that_is_joining() {
+    let mut node = Node::new();
+    let members = Members { nodes: vec![NodeId(1), NodeId(2)], ..Members::default() };
+    node.handle(Input::Members { group: Group::Cib, members });
+
+    let data = Document::parse("<nvpair id='acl' value='yes'/>").unwrap();
+    let mut change = cib::message::change("", 1, Operation::Modify, Some("crm_config"), 0, Some(&data));
+    BY_AGENT.write(&mut change, &true);
+    let [answer, _] = node.ask(Service::CibReadWrite, ROOT, change);
+    assert!(answer.contains("cib_rc=\"0\""), "{answer}");
 }
 
 #[test]

@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use pacemaker_core::{Answer, Input, Request, Service};
+use pacemaker_wire::own::cib::BY_AGENT;
 use pacemaker_wire::{ClientMessage, FLAG_CLIENT_RESPONSE, FLAG_SERVER_EVENT};
 use qb::{ConnId, Server, ServerEvent, ServerOptions};
 use sys::Errno;
 use sys::socket::Credentials;
 use xml::Document;
 
-use crate::accounts;
+use crate::{accounts, agent_clients};
 
 /// Maximum message size that every client can send and receive, in bytes.
 const MAX_MESSAGE_BYTES: usize = 8 << 20;
@@ -52,7 +53,11 @@ impl Gates {
 }
 
 /// All endpoints.
-pub struct Endpoints(BTreeMap<Service, Server>);
+pub struct Endpoints {
+    servers: BTreeMap<Service, Server>,
+    /// For each connection that can change the CIB, whether an agent has opened it.
+    is_agent: BTreeMap<(Service, u64), bool>,
+}
 
 impl Endpoints {
     /// # Errors
@@ -101,45 +106,51 @@ impl Endpoints {
             });
             servers.insert(service, Server::bind(name, options)?);
         }
-        Ok(Endpoints(servers))
+        Ok(Endpoints { servers, is_agent: BTreeMap::new() })
     }
 
     /// Closes all other endpoints and their connections.
     pub fn keep_only(&mut self, service: Service) {
-        self.0.retain(|known, _| *known == service);
+        self.servers.retain(|known, _| *known == service);
     }
 
     pub fn stop_accepting(&mut self) {
-        for server in self.0.values_mut() {
+        for server in self.servers.values_mut() {
             server.stop_accepting();
         }
     }
 
     pub fn servers(&self) -> impl Iterator<Item = (Service, &Server)> {
-        self.0.iter().map(|(service, server)| (*service, server))
+        self.servers.iter().map(|(service, server)| (*service, server))
     }
 
     /// Sizes the buffers of new connections so that a CIB of this size fits uncompressed, with headroom for growth.
     pub fn make_room(&mut self, service: Service, cib_bytes: usize) {
         let is_asked = matches!(service, Service::CibReadOnly | Service::CibReadWrite | Service::CibShared);
-        if let Some(server) = self.0.get_mut(&service).filter(|_| is_asked) {
+        if let Some(server) = self.servers.get_mut(&service).filter(|_| is_asked) {
             server.set_max_message_size(MAX_MESSAGE_BYTES.max(cib_bytes.saturating_mul(2)));
         }
     }
 
     /// Collects one endpoint's requests, connections and disconnections.
     pub fn dispatch(&mut self, service: Service) -> Vec<Input> {
-        let Some(server) = self.0.get_mut(&service) else { return Vec::new() };
+        let Some(server) = self.servers.get_mut(&service) else { return Vec::new() };
         let mut inputs = Vec::new();
         for event in server.dispatch() {
             match event {
-                ServerEvent::Connected(conn, who) => inputs.push(Input::Connected {
-                    service,
-                    conn: conn.0,
-                    name: who.pid.to_string(),
-                    uid: who.uid,
-                    user: user_name(who.uid),
-                }),
+                ServerEvent::Connected(conn, who) => {
+                    if matches!(service, Service::CibReadWrite | Service::CibShared) {
+                        self.is_agent
+                            .insert((service, conn.0), agent_clients::is_agent(who.pid.cast_unsigned()));
+                    }
+                    inputs.push(Input::Connected {
+                        service,
+                        conn: conn.0,
+                        name: who.pid.to_string(),
+                        uid: who.uid,
+                        user: user_name(who.uid),
+                    });
+                }
                 ServerEvent::Disconnected(conn) => inputs.push(Input::Disconnected { service, conn: conn.0 }),
                 ServerEvent::Request(conn, bytes) => match ClientMessage::decode(&bytes) {
                     Ok(message) => inputs.push(Input::Request(Request {
@@ -158,16 +169,36 @@ impl Endpoints {
                 },
             }
         }
+
+        for input in &mut inputs {
+            self.track_agents(input);
+        }
         inputs
     }
 
+    /// States in a CIB request whether an agent has made it. From a remote node, the mark travels with the request.
+    fn track_agents(&mut self, input: &mut Input) {
+        match input {
+            Input::Request(Request { service, conn, message: Some(message), .. }) => {
+                if let Some(is_agent) = self.is_agent.get(&(*service, *conn)) {
+                    BY_AGENT.write(message, is_agent);
+                }
+            }
+            Input::Disconnected { service, conn } => {
+                self.is_agent.remove(&(*service, *conn));
+            }
+            _ => {}
+        }
+    }
+
     pub fn disconnect(&mut self, service: Service, conn: u64) {
-        self.0.get_mut(&service).into_iter().for_each(|server| server.disconnect(ConnId(conn)));
+        self.is_agent.remove(&(service, conn));
+        self.servers.get_mut(&service).into_iter().for_each(|server| server.disconnect(ConnId(conn)));
     }
 
     /// Sends a message to a client, unless it has disconnected.
     pub fn answer(&mut self, answer: Answer) {
-        let Some(server) = self.0.get_mut(&answer.service) else { return };
+        let Some(server) = self.servers.get_mut(&answer.service) else { return };
         let (conn, text) = (ConnId(answer.conn), answer.text);
         let Some(most_bytes) = server.max_message_size(conn) else { return };
         let _ = match answer.request {

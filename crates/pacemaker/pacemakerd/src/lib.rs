@@ -7,6 +7,7 @@
 
 mod accounts;
 mod addresses;
+mod agent_clients;
 mod alerts;
 mod certificates;
 mod cib_server;

@@ -17,6 +17,10 @@ pub const HOLD: Flag = Flag::new("relevo_hold", "1");
 pub const AGAIN: Flag = Flag::new("relevo_again", "1");
 /// Marks a change that its node accepted while it had quorum.
 pub const WITH_QUORUM: Flag = Flag::new("relevo_quorate", "1");
+/// Whether an agent has made a request, as determined by the daemon on the client's host.
+pub const BY_AGENT: Field<bool> = Field::new("relevo_agent");
+/// Marks a change that is acknowledged as soon as it is applied, without waiting for disks or quorum.
+pub const URGENT: Flag = Flag::new("relevo_urgent", "1");
 /// Marks a request that has changed the configuration, while its reply is pending.
 pub const CONFIGURES: Flag = Flag::new("relevo_configures", "1");
 /// The groups of `cib_user` as resolved on the client's node, so that all nodes decide alike.
