@@ -29,6 +29,7 @@ fn config(own: usize, policy: Policy, compression: Option<Compression>) -> Confi
         let link = LinkConfig {
             priority: number,
             ping_interval: Duration::from_millis(200),
+            upstream_ping_interval: Duration::from_millis(200),
             ping_timeout: Duration::from_millis(400),
             ping_precision: 64,
             pong_count: 2,

@@ -37,6 +37,8 @@ pub struct LinkConfig {
     /// With [`Policy::Passive`], the link with the highest priority is used.
     pub priority: u8,
     pub ping_interval: Duration,
+    /// The ping interval of an upstream host with the same corosync.conf.
+    pub upstream_ping_interval: Duration,
     /// A link without a pong for this long is down.
     pub ping_timeout: Duration,
     /// Samples in the average of the latency, at least 1.

@@ -39,8 +39,8 @@ pub(crate) struct Host {
     pub(crate) window: Window,
     pub(crate) reassembly: Reassembly,
     pub(crate) is_reachable: bool,
-    /// The host's pings carry the Relevo mark.
-    pub(crate) is_relevo: bool,
+    /// Whether the host's last ping carried the Relevo mark; `None` before the first.
+    pub(crate) is_relevo: Option<bool>,
     /// Best link of the passive policy, to notice a change.
     pub(crate) best: Option<u8>,
     last_untimed_seq: Option<u16>,
@@ -178,6 +178,7 @@ mod tests {
             let config = LinkConfig {
                 priority: *priority,
                 ping_interval: Duration::from_millis(100),
+                upstream_ping_interval: Duration::from_millis(100),
                 ping_timeout: Duration::from_millis(200),
                 ping_precision: 10,
                 pong_count: 1,

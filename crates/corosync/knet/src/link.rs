@@ -12,6 +12,8 @@ use crate::mtu::Discovery;
 /// Ping interval on a link that is about to come up. Upstream keeps its normal interval (750 ms and three pongs); every
 /// implementation answers each ping, so the sender may choose the rate.
 const FAST_PING: Duration = Duration::from_millis(10);
+/// Recorded traffic shows that upstream's pings are a multiple of this time apart, in ns.
+const UPSTREAM_TICK_NS: u64 = 200_000_000;
 /// A node with more links than this reduces the ping rate quadratically, so that nodes sharing one machine send no more
 /// pings in total than at this size. With 32 nodes, the pings would otherwise use all processor time and links would go down
 /// again.
@@ -54,6 +56,8 @@ pub(crate) struct Link {
     backoff: u32,
     /// Shortest time between two pings.
     fast_ping: Duration,
+    /// The link must come up no sooner than one between two upstream hosts.
+    pub(crate) keeps_upstream_pace: bool,
 }
 
 /// Ping loss statistics.
@@ -143,6 +147,7 @@ impl Link {
             loss: Loss::default(),
             backoff: BACKOFF,
             fast_ping: FAST_PING,
+            keeps_upstream_pace: false,
         }
     }
 
@@ -155,7 +160,30 @@ impl Link {
 
     /// How many copies of each datagram to send. Receivers drop duplicates.
     pub(crate) fn copies(&self, fragments: u8) -> u8 {
-        self.loss.copies(fragments)
+        // Copies of a pong would bring the peer's end up early.
+        if self.is_paced() { 1 } else { self.loss.copies(fragments) }
+    }
+
+    fn is_paced(&self) -> bool {
+        self.keeps_upstream_pace && !self.is_up
+    }
+
+    /// When the next ping is due. At upstream's pace that is the same moment for all links, so they come up together.
+    fn ping_due(&self) -> Instant {
+        if !self.is_paced() {
+            return self.next_ping;
+        }
+
+        let interval_ns = u64::try_from(self.config.upstream_ping_interval.as_nanos()).unwrap_or(u64::MAX);
+        let period_ns = interval_ns.div_ceil(UPSTREAM_TICK_NS).max(1).saturating_mul(UPSTREAM_TICK_NS);
+        self.last_ping.after(Duration::from_nanos(period_ns - self.last_ping.0 % period_ns))
+    }
+
+    /// Brings the next ping forward if the link is down.
+    pub(crate) fn retry(&mut self, now: Instant) {
+        if !self.is_up {
+            self.next_ping = self.next_ping.min(self.last_ping.after(self.fast_ping).max(now));
+        }
     }
 
     pub(crate) fn latency(&self) -> Duration {
@@ -176,7 +204,7 @@ impl Link {
     }
 
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        let mut next = Some(self.next_ping);
+        let mut next = Some(self.ping_due());
         if self.is_up {
             next = earlier(next, Some(self.last_pong.after(self.timeout())));
             next = earlier(next, self.refused_at.map(|at| at.after(self.suspect_after())));
@@ -201,7 +229,7 @@ impl Link {
     pub(crate) fn take_ping(&mut self, now: Instant) -> bool {
         let interval = self.config.ping_interval;
         let earlier = if self.is_answered() { interval / EARLIER_SHARE } else { Duration::ZERO };
-        if self.next_ping > now.after(earlier) {
+        if self.ping_due() > now.after(earlier) {
             return false;
         }
         // A link that is up is pinged again as soon as a pong is overdue, to distinguish partial from total loss within the
@@ -376,6 +404,7 @@ mod tests {
         let config = LinkConfig {
             priority: 1,
             ping_interval: Duration::from_millis(750),
+            upstream_ping_interval: Duration::from_millis(750),
             ping_timeout: Duration::from_millis(1500),
             ping_precision: 2048,
             pong_count: 2,

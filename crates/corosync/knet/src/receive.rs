@@ -101,9 +101,12 @@ impl Knet {
     fn handle_ping(&mut self, now: Instant, header: Header, number: u8, beat: &Beat, len: u64) {
         let Some(host) = self.hosts.get_mut(&header.node) else { return };
         let [_, mark] = header.pads;
-        host.is_relevo = mark == OWN_MARK;
+        let is_relevo = mark == OWN_MARK;
         host.handle_ping_seq(now, beat);
-        let is_relevo = host.is_relevo;
+        if host.is_relevo.replace(is_relevo) != Some(is_relevo) {
+            self.choose_pace();
+        }
+
         let bytes = self.seal(&Packet::Pong(Beat { link: number, ..*beat }), header.pads);
         let mut copies = 1;
         if let Some(link) = self.link(header.node, number) {

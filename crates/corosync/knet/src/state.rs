@@ -133,15 +133,26 @@ impl Knet {
             }
         }
         self.config = config;
-        let links: usize = self.hosts.values().map(|host| host.links.len()).sum();
-        self.hosts
-            .values_mut()
-            .flat_map(|host| host.links.values_mut())
-            .for_each(|link| link.share_pace(links));
+        self.choose_pace();
         for id in self.hosts.keys().copied().collect::<Vec<_>>() {
             self.update_host(id);
         }
         self.update_data_mtu();
+    }
+
+    /// Sets how fast links come up.
+    ///
+    /// A node that returns from an outage must reach all others at about the same time. If it reached the Relevo nodes
+    /// first, they could form a ring with it and without a healthy upstream node. A pair has no third node to exclude.
+    pub(crate) fn choose_pace(&mut self) {
+        let has_upstream = self.hosts.values().any(|host| host.is_relevo == Some(false));
+        let keeps_upstream_pace = has_upstream && self.hosts.len() > 1;
+        let links: usize = self.hosts.values().map(|host| host.links.len()).sum();
+
+        for link in self.hosts.values_mut().flat_map(|host| host.links.values_mut()) {
+            link.share_pace(links);
+            link.keeps_upstream_pace = keeps_upstream_pace;
+        }
     }
 
     fn remove_link(&mut self, now: Instant, id: u16, number: u8) {
@@ -546,6 +557,11 @@ impl Knet {
         self.update_data_mtu();
         if change == Change::Up {
             self.search_mtu(now, host, number);
+
+            // If the outage was this node's, the other hosts are back too, and none may be left out of the next ring.
+            for link in self.hosts.values_mut().filter_map(|host| host.links.get_mut(&number)) {
+                link.retry(now);
+            }
         }
     }
 
@@ -646,7 +662,7 @@ impl Knet {
     /// Hosts that identify themselves as Relevo peers.
     #[must_use]
     pub fn own_kind(&self) -> BTreeSet<u16> {
-        self.hosts.iter().filter(|(_, host)| host.is_relevo).map(|(id, _)| *id).collect()
+        self.hosts.iter().filter(|(_, host)| host.is_relevo == Some(true)).map(|(id, _)| *id).collect()
     }
 
     /// Bytes of user data in each fragment; 0 before the first link is up.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use knet::{
     CipherKind, Compression, Config, Destination, Event, Fault, HashKind, Keys, Knet, LinkConfig, Method,
-    Policy, SendFailure,
+    Policy, SendFailure, wire,
 };
 use proptest::prelude::*;
 use totem::Instant;
@@ -17,6 +17,7 @@ const MS: Duration = Duration::from_millis(1);
 const LINK: LinkConfig = LinkConfig {
     priority: 1,
     ping_interval: Duration::from_millis(100),
+    upstream_ping_interval: Duration::from_millis(100),
     ping_timeout: Duration::from_millis(200),
     ping_precision: 64,
     pong_count: 2,
@@ -71,6 +72,8 @@ struct World {
     /// Cut directions: source, destination and link.
     cuts: BTreeSet<(u16, u16, u8)>,
     mtu: usize,
+    /// A host whose unencrypted pings lose the Relevo mark.
+    upstream: Option<u16>,
     /// The messages that each host received, with their senders.
     got: BTreeMap<u16, Vec<(u16, Vec<u8>)>>,
     events: BTreeMap<u16, Vec<Event>>,
@@ -100,6 +103,7 @@ impl World {
             jitter_us: 50,
             cuts: BTreeSet::new(),
             mtu: 1500,
+            upstream: None,
             got: BTreeMap::new(),
             events: BTreeMap::new(),
             record: Vec::new(),
@@ -134,7 +138,12 @@ impl World {
             self.record.push((address(host, transmit.link), transmit.bytes.to_vec()));
             let delay = Duration::from_micros(100 + self.random.below(self.jitter_us.max(1)));
             self.sent += 1;
-            let entry = (host, transmit.host, transmit.link, transmit.bytes.to_vec());
+            let mut bytes = transmit.bytes.to_vec();
+            if self.upstream == Some(host) {
+                let (header, packet) = wire::decode(&transmit.bytes).unwrap();
+                bytes = wire::encode(wire::Header { pads: [0, 0], ..header }, &packet);
+            }
+            let entry = (host, transmit.host, transmit.link, bytes);
             self.wire.insert((self.now.after(delay), self.sent), entry);
         }
     }
@@ -548,4 +557,43 @@ proptest! {
         }
         world.run(MS * 100);
     }
+}
+
+/// Cuts off host 2, one link after another. Returns how many ms after the repair it reaches the first and the last host.
+fn return_after_outage(world: &mut World) -> (usize, usize) {
+    world.run(MS * 12_000);
+    for other in [1, 3] {
+        world.cuts.extend([(2, other, 0), (other, 2, 0)]);
+        world.run(MS * 2_040);
+    }
+    world.cuts.clear();
+
+    let mut reached = Vec::new();
+    for _ in 0..1_000 {
+        world.run(MS);
+        reached.push(world.hosts[&2].links(world.now).iter().filter(|link| link.connected).count());
+    }
+    let time_of = |hosts| reached.iter().position(|count| *count >= hosts).unwrap();
+    (time_of(1), time_of(world.hosts.len() - 1))
+}
+
+/// Upstream needs three pongs, and sends its pings at least 200 ms apart.
+#[test]
+fn beside_an_upstream_host_all_links_return_at_its_pace() {
+    let mut world = World::plain(3, 1, Policy::Passive);
+    world.upstream = Some(1);
+    let (first, last) = return_after_outage(&mut world);
+    assert!((400..=600).contains(&first) && last - first <= 1, "{first} {last}");
+
+    // The host has been migrated.
+    world.upstream = None;
+    let (first, last) = return_after_outage(&mut world);
+    assert!(first <= 100 && last - first <= 12, "{first} {last}");
+}
+
+#[test]
+fn the_link_of_a_mixed_pair_returns_at_once() {
+    let mut world = World::plain(2, 1, Policy::Passive);
+    world.upstream = Some(1);
+    assert!(return_after_outage(&mut world).0 <= 100);
 }

@@ -92,6 +92,7 @@ fn config(node: u16, hosts: u16) -> Config {
     let link = LinkConfig {
         priority: 1,
         ping_interval: Duration::from_millis(750),
+        upstream_ping_interval: Duration::from_millis(750),
         ping_timeout: Duration::from_millis(1500),
         ping_precision: 2048,
         pong_count: 2,

@@ -173,6 +173,7 @@ fn read_link(
     let derived_ms = shortest_token_ms / pong_count.saturating_mul(2).max(1);
     let interval_ms =
         value("knet_ping_interval").unwrap_or(derived_ms.max(nodes.saturating_mul(PING_PER_NODE_MS))).max(1);
+    let upstream_interval_ms = value("knet_ping_interval").unwrap_or(token_ms / pong_count.saturating_mul(2));
     let timeout_ms =
         value("knet_ping_timeout").unwrap_or((token_ms / pong_count).max(interval_ms * 2)).max(1);
     let ms = |value: u32| Duration::from_millis(u64::from(value));
@@ -182,6 +183,7 @@ fn read_link(
         config: LinkConfig {
             priority: priority.unwrap_or(1),
             ping_interval: ms(interval_ms),
+            upstream_ping_interval: ms(upstream_interval_ms),
             ping_timeout: ms(timeout_ms),
             ping_precision: value("knet_ping_precision").unwrap_or(PING_PRECISION),
             pong_count,
