@@ -19,7 +19,7 @@ use totem::Instant;
 use crate::ipc::Servers;
 use crate::log::Logger;
 use crate::settings::Settings;
-use crate::state_dir::StateDir;
+use crate::state_writer::StateWriter;
 use crate::stats::{Counters, ScheduleMisses};
 use crate::transport::Transport;
 
@@ -68,7 +68,7 @@ struct Reloader {
 pub struct Daemon {
     options: Options,
     settings: Settings,
-    state: StateDir,
+    state: StateWriter,
     logger: Logger,
     poller: Poller,
     signals: SignalFd,

@@ -6,6 +6,7 @@ mod ipc;
 mod log;
 pub mod settings;
 mod state_dir;
+mod state_writer;
 mod stats;
 pub mod tools;
 mod transport;

@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
-use std::thread::JoinHandle;
 
 use corosync_core::Map;
 use totem::Level;
@@ -177,10 +176,9 @@ enum Command {
 /// The sending side. It is cheap and never blocks.
 #[derive(Debug)]
 pub struct Logger {
-    commands: Option<Sender<Command>>,
+    commands: Sender<Command>,
     /// The number of queued commands. A bounded channel would allocate memory for all of them in advance.
     waiting: Arc<AtomicUsize>,
-    thread: Option<JoinHandle<()>>,
     dropped: u64,
     verbose: bool,
 }
@@ -194,20 +192,19 @@ impl Logger {
         let (commands, receiver) = channel();
         let waiting = Arc::new(AtomicUsize::new(0));
         let taken = Arc::clone(&waiting);
-        let thread = std::thread::Builder::new()
+        std::thread::Builder::new()
             .name("logger".to_owned())
             .spawn(move || Writer::new(config).run(&receiver, &taken))?;
-        Ok(Self { commands: Some(commands), waiting, thread: Some(thread), dropped: 0, verbose: false })
+        Ok(Self { commands, waiting, dropped: 0, verbose: false })
     }
 
     fn command(&mut self, command: Command) {
-        let Some(commands) = &self.commands else { return };
         if self.waiting.load(Relaxed) >= QUEUE_LINES {
             self.dropped += 1;
         } else {
             self.waiting.fetch_add(1, Relaxed);
             // This fails only if the thread has ended, in which case nothing can be logged.
-            let _ = commands.send(command);
+            let _ = self.commands.send(command);
         }
     }
 
@@ -254,11 +251,9 @@ impl Logger {
 }
 
 impl Drop for Logger {
+    /// The thread is not joined, because a hung disk would keep the daemon from exiting.
     fn drop(&mut self) {
-        self.commands = None;
-        if let Some(thread) = self.thread.take() {
-            let _ = thread.join();
-        }
+        self.flush();
     }
 }
 

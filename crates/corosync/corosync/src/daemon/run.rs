@@ -12,6 +12,7 @@ use crate::conf;
 use crate::ipc::ClientEvent;
 use crate::log::LogConfig;
 use crate::settings::{Settings, Transport};
+use crate::state_writer::Failure;
 use crate::transport::Received;
 
 /// The longest time that the loop sleeps.
@@ -84,6 +85,7 @@ impl Daemon {
         self.release_events(now);
         self.servers.wake_clients();
         self.watch_cpg(now, ready.is_empty());
+        self.log_failed_writes();
         self.finish_leaving(now);
     }
 
@@ -165,7 +167,7 @@ impl Daemon {
                 match action {
                     Action::Service(output) => self.take_output(now, output),
                     Action::Flow { stop } => self.servers.set_flow(stop),
-                    Action::StoreRingSeq(seq) => self.store_ring_seq(seq),
+                    Action::StoreRingSeq(seq) => self.state.store_ring_seq(seq),
                     Action::Transmit(transmit) => {
                         self.transport.send(now, &transmit, self.node.ring.ring_members());
                     }
@@ -181,14 +183,23 @@ impl Daemon {
         }
     }
 
-    fn store_ring_seq(&mut self, seq: u64) {
-        if let Err(error) = self.state.store_ring_seq(seq) {
-            // Exiting would remove this node from the cluster just when another one has failed. After a restart the ring
-            // sequence is learnt from the other nodes' join messages.
-            let directory = self.settings.state_dir.display();
-            let text =
-                format!("Couldn't store new ring id {seq:x} to stable storage: {error}; check {directory}");
-            self.logger.line(Level::Error, "MAIN", text);
+    /// A failed write is only logged: exiting would remove this node from the cluster just when another one has failed.
+    /// After a restart the ring sequence is learnt from the other nodes' join messages.
+    fn log_failed_writes(&mut self) {
+        while let Some(failure) = self.state.poll_failure() {
+            match failure {
+                Failure::RingSeq(seq, error) => {
+                    let directory = self.settings.state_dir.display();
+                    let text = format!(
+                        "Couldn't store new ring id {seq:x} to stable storage: {error}; check {directory}"
+                    );
+                    self.logger.line(Level::Error, "MAIN", text);
+                }
+                Failure::EvTracking(error) => {
+                    let text = format!("Unable to update ev_tracking_barrier on disk data!!! ({error})");
+                    self.logger.line(Level::Warning, "VOTEQ", text);
+                }
+            }
         }
     }
 
@@ -210,12 +221,7 @@ impl Daemon {
                 let config = LogConfig::from_map(self.node.engine.map(), self.options.foreground);
                 self.logger.configure(config);
             }
-            Output::StoreEvTracking(barrier) => {
-                if let Err(error) = self.state.store_ev_tracking(barrier) {
-                    let text = format!("Unable to update ev_tracking_barrier on disk data!!! ({error})");
-                    self.logger.line(Level::Warning, "VOTEQ", text);
-                }
-            }
+            Output::StoreEvTracking(barrier) => self.state.store_ev_tracking(barrier),
             // The core handles these internally.
             Output::Multicast { .. } | Output::Synchronised(_) | Output::Flow { .. } => {}
         }
@@ -371,7 +377,7 @@ impl Daemon {
             other => format!("Corosync Cluster Engine exiting with status {}", other as i32),
         };
         self.logger.line(Level::Notice, "MAIN", text);
-        self.logger.flush();
+        self.state.finish();
         exit as i32
     }
 }

@@ -17,6 +17,7 @@ use crate::ipc::Servers;
 use crate::log::{LogConfig, Logger};
 use crate::settings::{Settings, SettingsError};
 use crate::state_dir::StateDir;
+use crate::state_writer::StateWriter;
 use crate::stats::{Counters, ScheduleMisses};
 use crate::transport::{Transport, TransportError};
 
@@ -292,7 +293,7 @@ pub fn start(options: Options) -> Result<Daemon, StartError> {
 struct Parts {
     options: Options,
     settings: Settings,
-    state: StateDir,
+    state: StateWriter,
     poller: Poller,
     signals: SignalFd,
     ring: Totem,
@@ -375,7 +376,8 @@ fn assemble(
     let stored = state.ring_seq();
     // Verify that the ring sequence can be stored before that becomes necessary.
     let path = settings.state_dir.clone();
-    state.store_ring_seq(stored).map_err(|source| StartError::StateFile { path, source })?;
+    let writer = state.store_ring_seq(stored).and_then(|()| StateWriter::start(state));
+    let state = writer.map_err(|source| StartError::StateFile { path, source })?;
     let poller = Poller::new()?;
     poller.add(&signals, TOKEN_SIGNALS, Interest::READ)?;
     for fd in transport.fds() {
