@@ -317,7 +317,7 @@ fn wrong_devices_are_explained() {
     play(&c, &["nodo1", "nodo2"], "fence_foreign", "list) echo web1; echo db7;; monitor) ;; *) exit 1;;");
     c.ok("nodo1", "pcs stonith create x fence_foreign --wait=20");
     told(
-        STATUS,
+        &["relevo doctor"],
         &["nodo1.example.com cannot be fenced: x has ports web1, db7", "pcs stonith update x pcmk_host_map="],
     );
     c.ok("nodo1", "pcs stonith delete x --force");
@@ -326,7 +326,7 @@ fn wrong_devices_are_explained() {
     let map = "nodo1.example.com:web1;nodo2.example.com:web2";
     c.ok("nodo1", &format!("pcs stonith create x fence_foreign pcmk_host_map='{map}' --wait=20"));
     told(
-        STATUS,
+        &["relevo doctor"],
         &[
             "nodo2.example.com cannot be fenced: x has ports web1, db7, but none named web2",
             "pcs stonith update x pcmk_host_map=\"nodo1.example.com:web1;nodo2.example.com:PORT\"",
@@ -502,13 +502,13 @@ fn real_agents_fence() {
     // For a strip with numbered ports, a host map is suggested and works unchanged.
     c.ok("nodo1", "pcs stonith create strip fence_apc_snmp ip=172.31.0.1 --wait=30");
     let map = "pcs stonith update strip pcmk_host_map=\"nodo1.example.com:nodo1;nodo2.example.com:nodo2\"";
-    let text = c.ok("nodo1", "pcs status");
+    let text = c.run("nodo1", "relevo doctor").1;
     assert!(text.contains(map), "{text}");
     c.ok("nodo1", &format!("{} --wait=30", map.replace("com:nodo2", "com:nodo9")));
-    let text = c.ok("nodo1", "pcs status");
+    let text = c.run("nodo1", "relevo doctor").1;
     assert!(text.contains("none named nodo9"), "{text}");
     c.ok("nodo1", &format!("{map} --wait=30"));
-    assert!(!c.ok("nodo1", "pcs status").contains("none named"));
+    assert!(!c.run("nodo1", "relevo doctor").1.contains("none named"));
     c.ok(&other, &format!("pcs stonith fence {active}.example.com"));
     let pulls = c.lab.strips().unwrap();
     assert!(

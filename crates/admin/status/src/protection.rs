@@ -8,11 +8,12 @@
 mod attempts;
 mod verdict;
 
+use std::collections::BTreeMap;
+
 use base::{OcfExit, OpStatus, Task};
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::status::{self, Record};
-use fencer::Unlisted;
-use fencer::lint::{self, Fix};
+use fencer::lint::{self, Fix, MissingPorts, Unlisted};
 use scheduler::config::Resource;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
@@ -40,8 +41,7 @@ struct Device {
     /// Its targets, in lower case. `None` if it has no static list and is queried when needed.
     nodes: Option<Vec<String>>,
     map: Option<String>,
-    /// The nodes for which it has no port, and the ports that it has.
-    unlisted: (Vec<Unlisted>, Option<String>),
+    missing_ports: MissingPorts,
     is_disabled: bool,
     /// The failure that keeps it from running anywhere.
     failure: Option<LastFailure>,
@@ -59,7 +59,7 @@ impl Device {
     }
 
     fn missing_port(&self, node: &str) -> Option<&Unlisted> {
-        self.unlisted.0.iter().find(|unlisted| unlisted.node.eq_ignore_ascii_case(node))
+        self.missing_ports.nodes.iter().find(|unlisted| unlisted.node.eq_ignore_ascii_case(node))
     }
 }
 
@@ -110,7 +110,7 @@ fn devices(cluster: &ClusterState) -> Vec<Device> {
                 None => Some(nodes).filter(|_| is_static && has_list),
             },
             host_check_gap,
-            unlisted: unlisted(cluster, &rsc.id, map),
+            missing_ports: MissingPorts::default(),
             map: map.map(str::to_string),
             is_disabled: rsc.meta.get("target-role").is_some_and(|role| role.eq_ignore_ascii_case("Stopped")),
             agent: element.attr("type").unwrap_or_default().to_string(),
@@ -119,25 +119,6 @@ fn devices(cluster: &ClusterState) -> Vec<Device> {
         });
     }
     found
-}
-
-/// The ports that a device reported at its last start, and the nodes that still have none under the current configuration.
-fn unlisted(cluster: &ClusterState, id: &str, map: Option<&str>) -> (Vec<Unlisted>, Option<String>) {
-    let histories = status::nodes(&cluster.config.cib).filter_map(|node| node.history(id));
-    let starts = histories
-        .flat_map(|history| history.records())
-        .filter(|record| record.task() == Some(Task::Start) && record.exit() == Some(OcfExit::OK));
-    let said = starts
-        .max_by_key(|record| record.changed_s())
-        .and_then(Record::exit_reason)
-        .and_then(fencer::unlisted);
-    let Some((mut nodes, plugs)) = said else { return Default::default() };
-    let map = map.map(|map| fencer::host_map(map).0).unwrap_or_default();
-    nodes.retain(|Unlisted { node, plug }| match map.get(&node.to_ascii_lowercase()) {
-        Some(now) => plug.as_ref().unwrap_or(node) == now,
-        None => true,
-    });
-    (nodes, plugs.map(str::to_string))
 }
 
 /// The nodes on which a start or probe of the device found its agent missing.
@@ -172,13 +153,30 @@ fn targets(cluster: &ClusterState) -> Vec<(NodeIdx, String)> {
     all.map(|node| (node, cluster.node_name(node).to_string())).collect()
 }
 
+/// The names of those nodes.
+pub fn target_names(cluster: &ClusterState) -> Vec<String> {
+    targets(cluster).into_iter().map(|(_, name)| name).collect()
+}
+
+/// What devices have answered about their ports, by device id.
+pub type Ports = BTreeMap<String, MissingPorts>;
+
 /// Checks the cluster's fencing. Returns `None` for a single node, which cannot run a resource twice.
 pub fn protection(cluster: &ClusterState) -> Option<Protection> {
-    let nodes: Vec<String> = targets(cluster).into_iter().map(|(_, name)| name).collect();
+    with_ports(cluster, &Ports::new())
+}
+
+/// As [`protection`], for a caller that has asked the devices for their ports.
+pub fn with_ports(cluster: &ClusterState, ports: &Ports) -> Option<Protection> {
+    let nodes = target_names(cluster);
     if nodes.len() < 2 {
         return None;
     }
-    let all = devices(cluster);
+
+    let mut all = devices(cluster);
+    for device in &mut all {
+        device.missing_ports = ports.get(&device.id).cloned().unwrap_or_default();
+    }
     let usable: Vec<&Device> =
         all.iter().filter(|device| !device.is_disabled && device.failure.is_none()).collect();
     if !cluster.config.options.fencing_enabled {
@@ -373,7 +371,7 @@ fn wrong_port(nodes: &[String], devices: &[&Device]) -> Option<Protection> {
 /// Detects a working device that has no port with the node's name or the mapped name.
 fn missing_port(node: &str, nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
     let (unlisted, id) = (device.missing_port(node)?, &device.id);
-    let Some(plugs) = &device.unlisted.1 else {
+    let Some(plugs) = &device.missing_ports.listed else {
         return Some((Gap::NoTargetList { device: id.clone() }, set(id, "pcmk_host_list", "NODE")));
     };
     // Only a port with the node's short name is suggested, because any other might power off a different host.

@@ -154,7 +154,6 @@ impl Fencer {
         if let Some(device) = self.devices.get_mut(&id) {
             device.by_cib |= from_cib;
             device.by_client |= !from_cib;
-            device.ports_checked &= from_cib;
         }
         self.advance(now, &id);
         Outcome::success()

@@ -201,6 +201,7 @@ impl Fencer {
                 Timer::Total(id) => self.total_expired(now, &id),
                 Timer::Attempt(id) => self.attempt_expired(now, &id),
                 Timer::Start(key) => self.delay_over(now, key),
+                Timer::Skip(key) => self.skip_monitor(now, key),
                 Timer::Agent(run) => self.agent_expired(now, run),
                 Timer::Metadata(agent) => self.ask_agent(now, &agent),
             }

@@ -6,8 +6,8 @@ use base::FenceAction;
 use xml::Element;
 
 use crate::capabilities::{Capabilities, is_watchdog};
+use crate::lint::plugs_text;
 use crate::parameters::{self, BadMapping, Parameters, hosts, is_reboot, is_unfencing};
-use crate::unmapped_nodes::plugs_text;
 
 /// Id of the watchdog device.
 pub const WATCHDOG: &str = "watchdog";
@@ -75,10 +75,6 @@ pub struct Device {
     /// Ports by lowercase node name.
     pub plugs: BTreeMap<String, String>,
     pub targets: Vec<String>,
-    /// Its ports have been queried since it was started.
-    pub ports_checked: bool,
-    /// The port warning that its start will report, unless the agent accepts names that it does not list.
-    pub doubt: Option<String>,
     /// When an agent's list was read.
     pub listed_at_ms: Option<u64>,
     /// A monitor, list or status action has succeeded on this node.
@@ -107,8 +103,6 @@ impl Device {
             complaint: None,
             plugs,
             targets,
-            ports_checked: false,
-            doubt: None,
             listed_at_ms: None,
             is_verified: false,
             by_client: false,

@@ -13,7 +13,7 @@ use crate::delay::DelayRange;
 use crate::device::Device;
 use crate::message::{call_options, delay_s, number, owned, set, with_attr};
 use crate::outcome::{Outcome, exit};
-use crate::parameters::{action_limit, is_fencing, non_fencing_action};
+use crate::parameters::{is_fencing, non_fencing_action};
 use crate::request::{Sender, Trust};
 use crate::rng::Rng;
 use crate::timer::Timer;
@@ -111,8 +111,6 @@ pub enum Purpose {
     Answer,
     /// A search for the targets that a device can fence.
     Search(u64),
-    /// The port check after a device start.
-    Plugs,
 }
 
 #[derive(Debug, Clone)]
@@ -226,9 +224,6 @@ impl Fencer {
 
     /// Queues an action on a device (FC8.1).
     pub(crate) fn schedule(&mut self, now: Now, key: u64, id: &str) {
-        if self.commands.get(&key).is_some_and(|command| is_fencing(&command.action)) {
-            self.cancel_port_check(now, id);
-        }
         let (Some(command), Some(device)) = (self.commands.get_mut(&key), self.devices.get_mut(id)) else {
             return self.finish(
                 now,
@@ -245,23 +240,7 @@ impl Fencer {
         self.advance(now, id);
     }
 
-    /// Starts the queued actions that may run on a device.
-    pub(crate) fn advance(&mut self, now: Now, id: &str) {
-        loop {
-            let Some(device) = self.devices.get_mut(id) else { return };
-            let is_active =
-                |command: &&Command| command.attempt.is_some() && command.device.as_deref() == Some(id);
-            let active = self.commands.values().filter(is_active).count();
-            if action_limit(&device.given.parameters).is_some_and(|limit| active >= limit) {
-                return;
-            }
-            let place = device.queue.iter().position(|key| !self.timers.is_set(&Timer::Start(*key)));
-            let Some(key) = place.and_then(|place| device.queue.remove(place)) else { return };
-            self.begin(now, key, id);
-        }
-    }
-
-    fn begin(&mut self, now: Now, key: u64, id: &str) {
+    pub(crate) fn begin(&mut self, now: Now, key: u64, id: &str) {
         let (Some(command), Some(device)) = (self.commands.get_mut(&key), self.devices.get(id)) else {
             return;
         };
@@ -418,11 +397,8 @@ impl Fencer {
         let pid = ended.pid;
         let outcome = ended.outcome();
 
-        // A missing agent will still be missing a second later, and a start does not wait for a retry of the port list.
-        let is_orphan_probe =
-            self.commands.get(&key).is_some_and(|command| command.purpose == Purpose::Plugs);
-        let is_final =
-            is_orphan_probe || matches!(outcome.status, OpStatus::NotInstalled | OpStatus::NoSecrets);
+        // A missing agent will still be missing a second later.
+        let is_final = matches!(outcome.status, OpStatus::NotInstalled | OpStatus::NoSecrets);
         if is_final || outcome.is_success() || !self.tries_again(now, key, &outcome) {
             self.finish(now, key, outcome, pid);
         }
@@ -469,6 +445,7 @@ impl Fencer {
     pub(crate) fn finish(&mut self, now: Now, key: u64, outcome: Outcome, pid: i32) {
         let Some(mut command) = self.commands.remove(&key) else { return };
         self.timers.clear(&Timer::Start(key));
+        self.timers.clear(&Timer::Skip(key));
         command.attempt = None;
         let used = command.device.clone();
         let mut was_required = false;
@@ -479,14 +456,6 @@ impl Fencer {
         }
         if let Purpose::Search(search) = command.purpose {
             self.searched(now, search, used.as_deref(), &outcome);
-        } else if command.purpose == Purpose::Plugs {
-            if let Some(outcome) = self.finish_port_check(now, &command, &outcome) {
-                command.action = "monitor".into();
-                command.target = None;
-                self.send_end(&command, &outcome, pid, false);
-            }
-        } else if self.start_port_check(now, &command, &outcome) {
-            // The reply is deferred until the port check completes.
         } else if let Some(next) = self.next_device(&mut command, outcome.is_success(), was_required) {
             self.log_end(&command, &outcome, pid, Some(&next), false);
             let key = self.add_command(command);

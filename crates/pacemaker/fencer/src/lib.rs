@@ -27,6 +27,7 @@ mod outcome;
 mod parameters;
 mod plan;
 mod progress;
+mod queue;
 mod request;
 mod requester;
 mod rng;
@@ -35,7 +36,6 @@ pub mod sbd;
 mod search;
 mod timer;
 mod topology;
-mod unmapped_nodes;
 
 pub use core::{Conclusion, Config, Fencer, Level, Now, Output, PendingRequest, Run};
 
@@ -54,4 +54,3 @@ pub use parameters::{
 pub use request::Trust;
 pub use requester::Requester;
 pub use topology::Topology;
-pub use unmapped_nodes::{Unlisted, unlisted};

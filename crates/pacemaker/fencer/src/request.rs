@@ -10,7 +10,6 @@ use crate::device::{Registration, WATCHDOG};
 use crate::execute::Command;
 use crate::message::{call_options, copied, named, number, options, owned, reply, with_attr};
 use crate::outcome::{Outcome, exit};
-use crate::unmapped_nodes::STARTER;
 
 /// Maximum number of requests that wait for agent metadata; further ones run without it.
 const MAX_HELD: usize = 1_000;
@@ -230,11 +229,7 @@ impl Fencer {
         match self.devices.get(&id).filter(|_| sender.may_see(&id)) {
             None => Some(Outcome::error(OpStatus::NoFenceDevice, format!("'{id}' not found"))),
             // The executor must learn that a device is no longer started here. An administrator may test it from any node.
-            Some(device)
-                if command.action == "monitor"
-                    && !device.by_client
-                    && command.client_name.starts_with(STARTER) =>
-            {
+            Some(device) if command.is_resource_monitor() && !device.by_client => {
                 Some(Outcome::error(OpStatus::NoFenceDevice, format!("'{id}' not active")))
             }
             Some(_) => {

@@ -13,6 +13,8 @@ pub enum Timer {
     Attempt(String),
     /// A requested delay, or the delay before an agent is retried.
     Start(u64),
+    /// The last moment to answer a monitor that other actions have displaced.
+    Skip(u64),
     /// An agent's exit.
     Agent(u64),
     /// The retry of a failed metadata request.

@@ -168,93 +168,65 @@ fn the_monitor_of_a_resource_fails_if_its_device_is_not_started() {
     assert_eq!(runs(&c, "monitor"), 0);
 }
 
-#[test]
-fn device_start_reports_nodes_without_a_port() {
-    let mut c = Cluster::new(2, ends(0, 100));
-    c.printed = "n1\nweb7\n".into();
-    c.configure(&[("f", &[("ip", "x")])], "");
-    let answer = start_device(&mut c, &[("ip", "x")]);
-    assert!(
-        answer.contains("exit-reason=\"no plug for n2 among n1, web7\"") && answer.contains("rc-code=\"0\"")
-    );
-    // Once for each start.
-    assert!(!c.ask_as_executor("st_execute", MONITOR).contains("exit-reason"));
-    assert_eq!(runs(&c, "list"), 1);
+/// Fences n2 one second into the start of a device. The start has a timeout of 20 s, and its monitor takes 7 s.
+fn fence_during_start(parameters: &[(&str, &str)], monitor_exit: i32, fencing_ms: u64) -> Cluster {
+    let play = move |_: &str, run: &Run| match run.action.as_str() {
+        "monitor" => Some((End::Exited(monitor_exit), 7_000)),
+        "reboot" => Some((End::Exited(0), fencing_ms)),
+        _ => Some((End::Exited(0), 100)),
+    };
+    let mut c = Cluster::new(2, Box::new(play));
+    c.printed = "n1\nn2\n".into();
+    c.configure(&[("f", parameters)], "");
+    start_device(&mut c, parameters);
+    c.nodes.get_mut(&NodeId(1)).unwrap().answers.clear();
+
+    c.lose(NodeId(2));
+    c.fence(NodeId(1), "dc", "n2", "reboot", 60);
+    c
 }
 
-/// A host map or host list may be wrong. A port that the agent knows by an alias, or cannot list, is not an error.
+fn start_results(c: &Cluster) -> Vec<bool> {
+    let answers = c.nodes[&NodeId(1)].answers.iter().filter(|(client, _)| client == "execd");
+    answers.map(|(_, answer)| fencer::Outcome::read(answer.root_element()).is_success()).collect()
+}
+
 #[test]
-fn device_start_reports_unknown_configured_ports() {
-    const TABLE: &str = "1,Web Server\n2,db\n";
-    const NAMES: &str = "web\ndb\n";
-    let both = "no plug for n1 (7), n2 (8) among web, db";
-    for (parameter, printed, knows_others, expected, questions) in [
-        (
-            ("pcmk_host_map", "n1:1;n2:9"),
-            TABLE,
-            false,
-            "no plug for n2 (9) among 1, Web Server, 2, db",
-            [1, 0],
-        ),
-        (
-            ("pcmk_host_map", "n1:1;n2:9"),
-            TABLE,
-            true,
-            "no plug for n2 (9) among 1, Web Server, 2, db",
-            [1, 0],
-        ),
-        (("pcmk_host_list", "n1 n2"), TABLE, false, "no plug for n1, n2 among 1, Web Server, 2, db", [1, 1]),
-        (("pcmk_host_map", "n1:web\\ server;n2:DB"), TABLE, false, "", [1, 0]),
-        (("pcmk_host_map", "n1:7;n2:8"), NAMES, true, "", [1, 1]),
-        (("pcmk_host_map", "n1:7;n2:8"), NAMES, false, both, [1, 1]),
-        (("pcmk_host_map", "n1:7;n2:8"), "", false, "", [1, 0]),
-        (("pcmk_host_check", "none"), TABLE, false, "", [0, 0]),
+fn a_due_fencing_waits_for_no_monitor_and_keeps_the_action_limit() {
+    for (parameter, takes_ms, is_interrupted) in [
+        (("pcmk_action_limit", "1"), 100, true),
+        (("pcmk_action_limit", "2"), 100, false),
+        (("pcmk_delay_base", "3s"), 3_100, true),
+        (("pcmk_delay_base", "8s"), 8_100, false),
+        (("pcmk_host_check", "dynamic-list"), 200, true),
     ] {
-        let play = move |_: &str, run: &Run| {
-            let is_unknown = run.action == "status" && !knows_others;
-            Some((End::Exited(i32::from(is_unknown)), 100))
-        };
-        let mut c = Cluster::new(2, Box::new(play));
-        c.printed = printed.into();
-        c.configure(&[("f", &[parameter])], "");
-        let answer = start_device(&mut c, &[parameter]);
-        assert!(answer.contains("rc-code=\"0\"") && answer.contains("op-status=\"0\""), "{answer}");
-        let reason = answer.split_once("exit-reason=\"").and_then(|(_, rest)| rest.split_once('"'));
-        assert_eq!(reason.map_or("", |(reason, _)| reason), expected, "{parameter:?} {printed:?}");
-        assert_eq!([runs(&c, "list"), runs(&c, "status")], questions, "{parameter:?} {printed:?}");
+        let mut c = fence_during_start(&[HOSTS[0], parameter], 0, 100);
+        c.run(takes_ms);
+        assert_eq!(c.heard(NodeId(1), "n2"), [true], "{parameter:?}");
+        assert_eq!(c.killed > 0, is_interrupted, "{parameter:?}");
+
+        c.run(60_000);
+        assert_eq!((start_results(&c), runs(&c, "monitor")), (vec![true], 1), "{parameter:?}");
     }
 }
 
-/// A slow or failing port list on a working device neither fails the start nor delays fencing.
 #[test]
-fn the_port_check_blocks_neither_start_nor_fencing() {
-    const MAP: &[(&str, &str)] = &[("pcmk_host_map", "n1:1;n2:2")];
-    let cluster = |list: Option<(End, u64)>| {
-        let play = move |_: &str, run: &Run| match run.action.as_str() {
-            "list" => list.clone(),
-            _ => Some((End::Exited(0), 100)),
-        };
-        let mut c = Cluster::new(2, Box::new(play));
-        c.configure(&[("f", MAP)], "");
-        c
-    };
-    let mut c = cluster(Some((End::Exited(1), 100)));
-    assert!(start_device(&mut c, MAP).contains("rc-code=\"0\""));
-    assert_eq!(runs(&c, "list"), 1, "one try is enough");
+fn an_interrupted_monitor_still_finds_a_fault() {
+    let mut c = fence_during_start(HOSTS, 1, 100);
+    c.run(60_000);
+    assert_eq!(start_results(&c), [false]);
+}
 
-    let mut c = cluster(None);
-    start_device(&mut c, MAP);
-    c.run(4_200);
-    let (_, answer) = c.nodes[&NodeId(1)].answers.iter().rfind(|(client, _)| client == "execd").unwrap();
-    let answer = answer.to_text();
-    assert!(answer.contains("rc-code=\"0\"") && answer.contains("st_device_action=\"monitor\""), "{answer}");
+#[test]
+fn a_slow_fencing_does_not_make_a_monitor_time_out() {
+    for fencing_ms in [15_000, 40_000] {
+        let mut c = fence_during_start(HOSTS, 0, fencing_ms);
+        c.run(18_000);
+        assert_eq!(start_results(&c), [true]);
 
-    let mut c = cluster(None);
-    start_device(&mut c, MAP);
-    c.lose(NodeId(2));
-    c.fence(NodeId(1), "dc", "n2", "reboot", 60);
-    c.run(150);
-    assert_eq!(c.heard(NodeId(1), "n2"), [true], "the fencing has waited for a list");
+        c.run(60_000);
+        assert_eq!((start_results(&c), c.heard(NodeId(1), "n2")), (vec![true], vec![true]));
+    }
 }
 
 #[test]

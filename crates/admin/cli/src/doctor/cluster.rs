@@ -45,6 +45,7 @@ pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Fi
 
 /// One finding for each reason why enabled resources cannot run, one for a node that cannot be fenced, and the health.
 pub(super) fn running(cib: Document) -> Vec<Finding> {
+    let missing_port = super::fence_ports::check(&cib);
     let zone = Zone::Local(sys::clock::utc_offset_s);
     let published = snapshot::incidents::Published::read();
     let outside = Outside { now_s: sys::clock::now_s(), zone, published, ..Outside::default() };
@@ -53,7 +54,7 @@ pub(super) fn running(cib: Document) -> Vec<Finding> {
         Err(error) => return vec![Err((error.to_string(), "crm_verify -LV".into()))],
     };
     let mut findings = stopped_resources(&snapshot);
-    findings.extend(snapshot.protection.as_ref().and_then(fencing));
+    findings.extend(missing_port.as_ref().or(snapshot.protection.as_ref()).and_then(fencing));
     findings.push(health(&snapshot.health));
     findings
 }

@@ -2,6 +2,7 @@
 
 mod addresses;
 mod cluster;
+mod fence_ports;
 mod others;
 mod resources;
 

@@ -208,41 +208,35 @@ fn an_agent_that_only_the_lost_node_has_protects_nobody() {
     );
 }
 
+fn lacking(device: &str, nodes: &[&str], plug: Option<&str>, listed: Option<&str>) -> Ports {
+    let nodes = nodes.iter().map(|node| Unlisted { node: node.to_string(), plug: plug.map(String::from) });
+    [(device.into(), MissingPorts { nodes: nodes.collect(), listed: listed.map(String::from) })].into()
+}
+
 #[test]
 fn a_device_without_a_plug_of_the_nodes_name_is_not_for_it() {
-    let started = |said: &str| {
-        format!(
-            "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='2'>\
-                 <lrm_resources><lrm_resource id='a' class='stonith' type='fence_x'><lrm_rsc_op id='a_last_0' \
-                 operation_key='a_start_0' operation='start' interval='0' call-id='5' rc-code='0' op-status='0' \
-                 transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' exit-reason='{said}' last-rc-change='900'/>\
-                 </lrm_resource></lrm_resources></lrm></node_state>"
-        )
-    };
-    for (map, said, expected) in [
+    for (map, ports, expected) in [
         (
             "",
-            "no plug for N1, n2 among 1, 2",
+            lacking("a", &["N1", "n2"], None, Some("1, 2")),
             "n1 cannot be fenced: a has ports 1, 2, but none named n1. Next: pcs stonith update a \
                  pcmk_host_map=\"n1:PORT;n2:PORT\"",
         ),
         (
             "",
-            "no plug for n2",
+            lacking("a", &["n2"], None, None),
             "n2 cannot be fenced: a has no known targets. Next: pcs stonith update a pcmk_host_list=NODE",
         ),
-        ("", "", "each node can be fenced by a."),
+        ("", Ports::new(), "each node can be fenced by a."),
         (
             "n2:7;n1:1",
-            "no plug for n2 (7) among 1, 2",
+            lacking("a", &["n2"], Some("7"), Some("1, 2")),
             "n2 cannot be fenced: a has ports 1, 2, but none named 7. Next: pcs stonith update a \
                  pcmk_host_map=\"n2:PORT;n1:1\"",
         ),
-        // The map has been corrected since the device was started.
-        ("n1:1;n2:2", "no plug for n2 (7) among 1, 2", "each node can be fenced by a."),
     ] {
         let parameters = [("pcmk_host_map", map)];
-        let line = protection(&cluster("", &device("a", &parameters, ""), "", &started(said)));
+        let line = with_ports(&cluster("", &device("a", &parameters, ""), "", ""), &ports);
         let line = line.unwrap().to_string();
         assert!(line.contains(expected), "{line}");
     }
@@ -250,14 +244,10 @@ fn a_device_without_a_plug_of_the_nodes_name_is_not_for_it() {
 
 #[test]
 fn a_wrong_plug_is_told_though_another_device_has_the_node() {
-    let started = "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='2'>\
-            <lrm_resources><lrm_resource id='b' class='stonith' type='fence_x'><lrm_rsc_op id='b_last_0' \
-            operation_key='b_start_0' operation='start' interval='0' call-id='5' rc-code='0' op-status='0' \
-            transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' exit-reason='no plug for n2 (7) among 1, 2' \
-            last-rc-change='900'/></lrm_resource></lrm_resources></lrm></node_state>";
+    let ports = lacking("b", &["n2"], Some("7"), Some("1, 2"));
     let both =
         device("a", &[("pcmk_host_list", "n1 n2")], "") + &device("b", &[("pcmk_host_map", "n1:1;n2:7")], "");
-    let line = protection(&cluster("", &both, "", started)).unwrap().to_string();
+    let line = with_ports(&cluster("", &both, "", ""), &ports).unwrap().to_string();
     assert_eq!(
         line,
         "b cannot fence n2: b has ports 1, 2, but none named 7. Next: pcs stonith update b \

@@ -2,9 +2,11 @@
 
 mod finding;
 mod options;
+mod ports;
 mod wrong_host;
 
 pub use finding::{Finding, Fix, LevelProblem, Problem, Shell};
 pub use options::{AgentMetadata, new_findings};
+pub(crate) use ports::plugs_text;
+pub use ports::{MissingPorts, Reply, Unlisted, missing_ports};
 pub use wrong_host::check_targets;
-pub(crate) use wrong_host::is_single_host_agent;

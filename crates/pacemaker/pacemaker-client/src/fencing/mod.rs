@@ -129,7 +129,24 @@ impl Fencer {
     /// # Errors
     /// On a connection or device error.
     pub fn execute(&mut self, device: &str, action: &str, timeout_s: u32) -> Result<String, Error> {
-        let data = message("st_device_id", &[("st_device_id", device), ("st_device_action", action)]);
+        self.execute_for(device, action, None, timeout_s)
+    }
+
+    /// The same for an action that may concern a node, such as `status`.
+    ///
+    /// # Errors
+    /// On a connection or device error.
+    pub fn execute_for(
+        &mut self,
+        device: &str,
+        action: &str,
+        target: Option<&str>,
+        timeout_s: u32,
+    ) -> Result<String, Error> {
+        let mut data = message("st_device_id", &[("st_device_id", device), ("st_device_action", action)]);
+        if let Some(target) = target {
+            data.set_attr(data.root(), "st_target", target);
+        }
         let reply = self.call("st_execute", Some(&data), 0, timeout_s)?;
         Ok(reply.root_element().attr("st_output").unwrap_or_default().to_string())
     }
@@ -351,7 +368,7 @@ fn deadline_after(timeout_s: u32) -> Instant {
 
 fn unanswered() -> Error {
     let reason = Some("Fencer accepted request but did not reply in time".to_string());
-    Error::Fencing(FenceError { failure: FenceFailure::TimedOut, reason })
+    Error::Fencing(FenceError { failure: FenceFailure::TimedOut, reason, agent_exit: None })
 }
 
 fn history_target(of: HistoryOf<'_>) -> Option<Document> {

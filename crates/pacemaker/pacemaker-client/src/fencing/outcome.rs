@@ -68,6 +68,8 @@ pub struct FenceError {
     pub failure: FenceFailure,
     /// The reason given by the fencer or the agent.
     pub reason: Option<String>,
+    /// The exit status of the agent, if it ran to its end.
+    pub agent_exit: Option<i32>,
 }
 
 /// Classifies a failed action.
@@ -101,7 +103,8 @@ pub(super) fn outcome(element: Element<'_>) -> Result<(), FenceError> {
         (None, None) => FenceFailure::Protocol,
     };
     let reason = element.attr("exit-reason").filter(|text| !text.is_empty()).map(str::to_string);
-    Err(FenceError { failure, reason })
+    let ended = Outcome::of(element).filter(|outcome| outcome.status == OpStatus::Done);
+    Err(FenceError { failure, reason, agent_exit: ended.map(|outcome| outcome.exit) })
 }
 
 #[cfg(test)]

@@ -107,7 +107,6 @@ impl Fences {
 fn finish(outcome: &Outcome) -> Finish {
     let reason = outcome.reason.clone().unwrap_or_default();
     match outcome.status {
-        // A working device may still have no port for a node.
         _ if outcome.is_success() => Finish::new(FinishStatus::Done, 0, reason),
         OpStatus::NotInstalled => Finish::new(FinishStatus::NotInstalled, INSTALLED_NOT, reason),
         OpStatus::Done => Finish::new(FinishStatus::Done, 1, reason),
