@@ -39,8 +39,10 @@ pub(crate) struct Host {
     pub(crate) window: Window,
     pub(crate) reassembly: Reassembly,
     pub(crate) is_reachable: bool,
-    /// Whether the host's last ping carried the Relevo mark; `None` before the first.
-    pub(crate) is_relevo: Option<bool>,
+    /// The host's pings carry the Relevo mark.
+    pub(crate) is_relevo: bool,
+    /// When its last regular ping arrived, if that lacked the mark.
+    pub(crate) upstream_beat: Option<Instant>,
     /// Best link of the passive policy, to notice a change.
     pub(crate) best: Option<u8>,
     last_untimed_seq: Option<u16>,

@@ -56,8 +56,8 @@ pub(crate) struct Link {
     backoff: u32,
     /// Shortest time between two pings.
     fast_ping: Duration,
-    /// The link must come up no sooner than one between two upstream hosts.
-    pub(crate) keeps_upstream_pace: bool,
+    /// Set if the link must come up at the pace of an upstream host: when that host last pinged.
+    pub(crate) upstream_beat: Option<Instant>,
 }
 
 /// Ping loss statistics.
@@ -147,7 +147,7 @@ impl Link {
             loss: Loss::default(),
             backoff: BACKOFF,
             fast_ping: FAST_PING,
-            keeps_upstream_pace: false,
+            upstream_beat: None,
         }
     }
 
@@ -165,18 +165,20 @@ impl Link {
     }
 
     fn is_paced(&self) -> bool {
-        self.keeps_upstream_pace && !self.is_up
+        self.upstream_beat.is_some() && !self.is_up
     }
 
-    /// When the next ping is due. At upstream's pace that is the same moment for all links, so they come up together.
+    /// When the next ping is due. At upstream's pace it coincides with the upstream host's, so all links come up together.
     fn ping_due(&self) -> Instant {
-        if !self.is_paced() {
-            return self.next_ping;
-        }
+        let Some(beat) = self.upstream_beat.filter(|_| !self.is_up) else { return self.next_ping };
 
         let interval_ns = u64::try_from(self.config.upstream_ping_interval.as_nanos()).unwrap_or(u64::MAX);
         let period_ns = interval_ns.div_ceil(UPSTREAM_TICK_NS).max(1).saturating_mul(UPSTREAM_TICK_NS);
-        self.last_ping.after(Duration::from_nanos(period_ns - self.last_ping.0 % period_ns))
+
+        // The beat drifts, which must not cause a second ping in the same period.
+        let earliest_ns = self.last_ping.0.saturating_add(period_ns / 2);
+        let periods = earliest_ns.saturating_sub(beat.0).div_ceil(period_ns);
+        beat.after(Duration::from_nanos(periods.saturating_mul(period_ns)))
     }
 
     /// Brings the next ping forward if the link is down.

@@ -103,7 +103,10 @@ impl Knet {
         let [_, mark] = header.pads;
         let is_relevo = mark == OWN_MARK;
         host.handle_ping_seq(now, beat);
-        if host.is_relevo.replace(is_relevo) != Some(is_relevo) {
+        host.is_relevo = is_relevo;
+        let upstream_beat = (!is_relevo).then_some(now);
+        if beat.timed != 0 && host.upstream_beat != upstream_beat {
+            host.upstream_beat = upstream_beat;
             self.choose_pace();
         }
 

@@ -145,13 +145,14 @@ impl Knet {
     /// A node that returns from an outage must reach all others at about the same time. If it reached the Relevo nodes
     /// first, they could form a ring with it and without a healthy upstream node. A pair has no third node to exclude.
     pub(crate) fn choose_pace(&mut self) {
-        let has_upstream = self.hosts.values().any(|host| host.is_relevo == Some(false));
-        let keeps_upstream_pace = has_upstream && self.hosts.len() > 1;
+        let upstream = self.hosts.values().filter(|host| host.upstream_beat.is_some());
+        let model = upstream.min_by_key(|host| !host.is_reachable).filter(|_| self.hosts.len() > 1);
+        let upstream_beat = model.and_then(|host| host.upstream_beat);
         let links: usize = self.hosts.values().map(|host| host.links.len()).sum();
 
         for link in self.hosts.values_mut().flat_map(|host| host.links.values_mut()) {
             link.share_pace(links);
-            link.keeps_upstream_pace = keeps_upstream_pace;
+            link.upstream_beat = upstream_beat;
         }
     }
 
@@ -662,7 +663,7 @@ impl Knet {
     /// Hosts that identify themselves as Relevo peers.
     #[must_use]
     pub fn own_kind(&self) -> BTreeSet<u16> {
-        self.hosts.iter().filter(|(_, host)| host.is_relevo == Some(true)).map(|(id, _)| *id).collect()
+        self.hosts.iter().filter(|(_, host)| host.is_relevo).map(|(id, _)| *id).collect()
     }
 
     /// Bytes of user data in each fragment; 0 before the first link is up.

@@ -72,7 +72,7 @@ struct World {
     /// Cut directions: source, destination and link.
     cuts: BTreeSet<(u16, u16, u8)>,
     mtu: usize,
-    /// A host whose unencrypted pings lose the Relevo mark.
+    /// A host whose own pings are dropped. `run_beside_upstream` sends others instead.
     upstream: Option<u16>,
     /// The messages that each host received, with their senders.
     got: BTreeMap<u16, Vec<(u16, Vec<u8>)>>,
@@ -132,18 +132,15 @@ impl World {
             }
             let way = (host, transmit.host, transmit.link);
             let is_lost = self.cuts.contains(&way) || self.random.below(100) < self.loss_percent;
-            if is_lost {
+            let is_replaced = self.upstream == Some(host)
+                && matches!(wire::decode(&transmit.bytes), Ok((_, wire::Packet::Ping(_))));
+            if is_lost || is_replaced {
                 continue;
             }
             self.record.push((address(host, transmit.link), transmit.bytes.to_vec()));
             let delay = Duration::from_micros(100 + self.random.below(self.jitter_us.max(1)));
             self.sent += 1;
-            let mut bytes = transmit.bytes.to_vec();
-            if self.upstream == Some(host) {
-                let (header, packet) = wire::decode(&transmit.bytes).unwrap();
-                bytes = wire::encode(wire::Header { pads: [0, 0], ..header }, &packet);
-            }
-            let entry = (host, transmit.host, transmit.link, bytes);
+            let entry = (host, transmit.host, transmit.link, transmit.bytes.to_vec());
             self.wire.insert((self.now.after(delay), self.sent), entry);
         }
     }
@@ -559,31 +556,47 @@ proptest! {
     }
 }
 
+/// Runs for some ms, while the upstream host, if any, sends an unmarked ping every 200 ms.
+fn run_beside_upstream(world: &mut World, ms: u32) {
+    for _ in 0..ms {
+        world.run(MS);
+        let Some(node) = world.upstream.filter(|_| world.now.0 / 1_000_000 % 200 == 130) else { continue };
+
+        let beat = wire::Beat { link: 0, time: [0; 16], seq: 0, timed: 1 };
+        let ping = wire::encode(wire::Header { node, pads: [0, 0] }, &wire::Packet::Ping(beat));
+        for (id, knet) in &mut world.hosts {
+            if *id != node && !world.cuts.contains(&(node, *id, 0)) {
+                knet.handle_datagram(world.now, address(node, 0), &ping);
+            }
+        }
+    }
+}
+
 /// Cuts off host 2, one link after another. Returns how many ms after the repair it reaches the first and the last host.
 fn return_after_outage(world: &mut World) -> (usize, usize) {
-    world.run(MS * 12_000);
+    run_beside_upstream(world, 12_000);
     for other in [1, 3] {
         world.cuts.extend([(2, other, 0), (other, 2, 0)]);
-        world.run(MS * 2_040);
+        run_beside_upstream(world, 2_040);
     }
     world.cuts.clear();
 
     let mut reached = Vec::new();
     for _ in 0..1_000 {
-        world.run(MS);
+        run_beside_upstream(world, 1);
         reached.push(world.hosts[&2].links(world.now).iter().filter(|link| link.connected).count());
     }
     let time_of = |hosts| reached.iter().position(|count| *count >= hosts).unwrap();
     (time_of(1), time_of(world.hosts.len() - 1))
 }
 
-/// Upstream needs three pongs, and sends its pings at least 200 ms apart.
+/// The upstream host's own link returns with its third ping, which here follows the repair by 450 ms.
 #[test]
 fn beside_an_upstream_host_all_links_return_at_its_pace() {
     let mut world = World::plain(3, 1, Policy::Passive);
     world.upstream = Some(1);
     let (first, last) = return_after_outage(&mut world);
-    assert!((400..=600).contains(&first) && last - first <= 1, "{first} {last}");
+    assert_eq!((first, last), (450, 450));
 
     // The host has been migrated.
     world.upstream = None;
