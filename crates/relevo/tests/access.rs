@@ -164,6 +164,9 @@ fn secrets_inside_values_and_private_parameters_are_not_shown() {
         let text = c.ok("nodo1", line);
         assert!(text.contains("licence") && !text.contains("Hush"), "{line}\n{text}");
     }
+    let (status, text) = c.run("nodo1", "pcs resource update db 'fake=vers=4,password=********'");
+    assert!(status == 1 && text.contains("placeholder"), "{text}");
+
     c.ask("login", &format!("-c /run/jar -d username=hacluster -d password={PASSWORD}"));
     for view in ["manage", "manage/resource?id=db", "manage/checkpoints"] {
         let (code, page) = c.ask(view, "-b /run/jar");

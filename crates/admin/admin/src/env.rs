@@ -4,6 +4,7 @@ use xml::Document;
 
 use crate::report::Kind;
 use crate::store::{Store, StoreError};
+use crate::validation::ValueReport;
 use crate::{Error, Force, ForceFlag, Paths, Report, Reporter, Reports, Severity, reports};
 
 /// How often a change is repeated after a concurrent change by another client.
@@ -267,7 +268,12 @@ impl<'a> Env<'a> {
     fn check_values(&mut self, before: &Document, after: &Document) -> Result<(), Error> {
         let mut found = crate::validation::introduced(before, after);
         if !self.is_strict {
-            found.iter_mut().for_each(|report| report.severity = Severity::Warning);
+            // A placeholder would destroy the stored secret, so it stays an error.
+            for report in &mut found {
+                if !matches!(report.kind::<ValueReport>(), Some(ValueReport::Placeholder { .. })) {
+                    report.severity = Severity::Warning;
+                }
+            }
         }
         self.settle(Reports(found))
     }

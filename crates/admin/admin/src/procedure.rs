@@ -165,7 +165,10 @@ pub(crate) fn attempt(env: &mut Env<'_>, action: impl FnOnce(&mut Env<'_>) -> Re
     false
 }
 
-/// Options as the words of a command, each after a space.
+/// Options as the words of a command, each after a space, and without secrets.
 pub(crate) fn words(pairs: &Pairs) -> String {
-    pairs.iter().map(|(name, value)| format!(" {name}={}", base::shell::word(value))).collect()
+    pairs
+        .iter()
+        .map(|(name, value)| format!(" {name}={}", base::shell::word(&base::shown_value(name, value))))
+        .collect()
 }

@@ -8,6 +8,7 @@ use std::collections::HashSet;
 use cib_model::nvset::{NvPair, NvSet, SetKind};
 use cib_model::properties::{Kind, Property};
 use cib_model::role;
+use cib_model::secrets::FREE_TEXT_ATTRIBUTES;
 use xml::{Document, Element};
 
 use crate::report::{common, quoted_list};
@@ -18,6 +19,8 @@ reports! {
     pub enum ValueReport {
         NoValue { option_name: String } =
             InvalidOptionValue("'{option_name}' has no value; a value follows its name after '=', without spaces"),
+        Placeholder { option_name: String } =
+            InvalidOptionValue("The value of {option_name} has a placeholder in place of a secret; enter the real value"),
     }
 }
 
@@ -149,6 +152,14 @@ pub fn check_element(element: Element<'_>) -> Vec<Report> {
     own.filter_map(|pair: NvPair<'_>| check(scope, pair.name()?, pair.value())).collect()
 }
 
+/// The error for a value that was copied from a plan or from other masked output.
+fn check_placeholder(element: Element<'_>) -> Option<Report> {
+    let name = element.attr("name").unwrap_or(element.name());
+    let mut values = FREE_TEXT_ATTRIBUTES.into_iter().filter_map(|attribute| element.attr(attribute));
+    let is_masked = values.any(|value| base::has_placeholder(name, value, base::HIDDEN_VALUE));
+    is_masked.then(|| Report::forceable(ValueReport::Placeholder { option_name: name.into() }))
+}
+
 /// The errors in the values that `after` has and `before` did not have. Cluster properties are left out, because
 /// [`property::set`](crate::property::set) has reported them.
 pub fn introduced(before: &Document, after: &Document) -> Vec<Report> {
@@ -157,7 +168,10 @@ pub fn introduced(before: &Document, after: &Document) -> Vec<Report> {
         let elements =
             sections.filter(|section| section.name() != "crm_config").flat_map(Element::descendants);
         elements.flat_map(|element| {
-            check_element(element).into_iter().map(move |found| (element.attr("id"), found))
+            check_element(element)
+                .into_iter()
+                .chain(check_placeholder(element))
+                .map(move |found| (element.attr("id"), found))
         })
     }
     let mut found: Vec<_> = all(after).collect();

@@ -264,7 +264,7 @@ fn print_plan(plan: &Plan, request: &Request) {
     let run = request
         .command
         .as_ref()
-        .map(|command| format!("run {}, ", base::shell::quote(command)))
+        .map(|command| format!("run {}, ", base::shell::quote(&base::shown_argument(command))))
         .unwrap_or_default();
     let steps = match request.restart {
         Restart::Nothing => format!("drain, {run}return to service"),

@@ -328,7 +328,7 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String]) -> Outcome {
     connect(context, nodes, !call.has(DRY_RUN))?;
     let takeover = Takeover::inspect(&mut forced_env(context, call), file, &translation, nodes)?;
     for request in &takeover.requests {
-        context.output(request.command());
+        context.output(if call.has(APPLY) { request.shown_command() } else { request.command() });
     }
     if !call.has(APPLY) {
         return Ok(());
@@ -350,8 +350,8 @@ fn remove(context: &mut Context<'_>, name: &str) -> Outcome {
 }
 
 fn config(context: &mut Context<'_>) -> Outcome {
-    for command in vip::list(&context.load()?).into_iter().filter_map(|vip| vip.command) {
-        context.output(command);
+    for vip in cib_model::vip::all(&context.load()?) {
+        context.output(Request::of(&vip).command());
     }
     Ok(())
 }
@@ -423,7 +423,7 @@ fn connect(context: &mut Context<'_>, new_nodes: &[String], may_ask: bool) -> Ou
 
 /// Lists the virtual IPs with these ids, or all.
 fn list(context: &mut Context<'_>, only: &[String]) -> Outcome {
-    let all = vip::list(&context.load()?);
+    let all = vip::list(&snapshot::secrets::masked(context.load()?.into()));
     if all.is_empty() {
         context.output("There is no virtual IP. To add one: relevo vip add ADDRESS");
     }
@@ -447,7 +447,7 @@ fn list(context: &mut Context<'_>, only: &[String]) -> Outcome {
 
 fn list_json(context: &mut Context<'_>) -> Outcome {
     let mut all = Vec::new();
-    for vip in vip::list(&context.load()?) {
+    for vip in vip::list(&snapshot::secrets::masked(context.load()?.into())) {
         let nodes: Vec<_> =
             vip.health.iter().map(|(node, problems)| json!({"name": node, "problems": problems})).collect();
         all.push(json!({

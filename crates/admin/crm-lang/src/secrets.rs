@@ -34,25 +34,37 @@ fn restore_inside_values(definition: &mut Definition, old: Option<Object<'_>>) -
     let mut values = Vec::new();
     for (element, attribute) in new.parts().flat_map(|part| FREE_TEXT_ATTRIBUTES.map(|name| (part, name))) {
         let value = element.attr(attribute).unwrap_or_default();
-        let hidden = |placeholder: &&str| {
-            base::embedded_secrets(value).into_iter().any(|secret| {
-                value[secret].strip_prefix(placeholder).is_some_and(|rest| !rest.starts_with('*'))
-            })
+        let name = element.attr("name").unwrap_or(element.name());
+        let Some(placeholder) = [base::HIDDEN_VALUE, PLACEHOLDER].into_iter().find(|it| value.contains(it))
+        else {
+            continue;
         };
-        let Some(placeholder) = [PLACEHOLDER, base::HIDDEN_VALUE].into_iter().find(hidden) else { continue };
+        if value == placeholder && NvPair::of(element).is_some() {
+            continue;
+        }
+
         let is_namesake = |other: &Element<'_>| {
             other.name() == element.name() && other.attr("name") == element.attr("name")
         };
         let namesakes = old.into_iter().flat_map(|old| old.parts()).filter(is_namesake);
         let mut stored: Vec<&str> = namesakes.filter_map(|other| other.attr(attribute)).collect();
+
+        // An edit can leave a placeholder in any position, so asterisks are literal only where no secret can have been.
+        let is_masked = value == placeholder || base::has_placeholder(name, value, PLACEHOLDER);
+        let is_literal = !is_masked
+            && stored.iter().all(|it| it.contains(PLACEHOLDER) && base::shown_value(name, it) == *it);
+        if is_literal || stored.contains(&value) {
+            continue;
+        }
+
         let is_unchanged = |stored: &&str| base::hide_embedded_secrets(stored, placeholder) == value;
         if stored.iter().any(is_unchanged) {
             stored.retain(is_unchanged);
         }
         let restore = |stored| base::restore_embedded_secrets(value, stored, placeholder);
-        let mut restored: BTreeSet<String> = stored.into_iter().filter_map(restore).collect();
+        let mut restored: BTreeSet<String> =
+            stored.into_iter().filter_map(restore).filter(|it| !it.contains(PLACEHOLDER)).collect();
         let Some(only) = restored.pop_first().filter(|_| restored.is_empty()) else {
-            let name = element.attr("name").unwrap_or(element.name());
             return Err(Error::Placeholder { object: new.name().into(), name: name.into() });
         };
         values.push((element.id(), attribute, only));

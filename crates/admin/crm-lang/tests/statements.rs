@@ -383,6 +383,32 @@ fn a_secret_hidden_inside_a_value_is_never_stored() {
 }
 
 #[test]
+fn an_edit_beside_a_placeholder_keeps_the_secret_or_is_refused() {
+    let statement = |parameters: &str| format!("primitive H ocf:relevo:vip-hook params {parameters}");
+    let mut doc = empty();
+    run(&mut doc, &statement("passwd=king on_gain=\"claim -u ana:rook --token=pawn\"")).unwrap();
+
+    // Release 0.3.0 masked only the token.
+    for password in ["******", "rook"] {
+        let mut changed = doc.clone();
+        let edited = statement(&format!("on_gain=\"claim -v -u ana:{password} --token=******\""));
+        load(&mut changed, &edited, Method::Update).unwrap();
+        assert!(show(&changed).contains("claim -v -u ana:rook --token=pawn"));
+    }
+
+    for edited in [
+        "on_gain=\"claim -p ******\"",
+        "on_gain=\"claim -u ana:****** --token=*******\"",
+        "on_gain=\"timeout 5 @env:RELEVO_SECRET_H_ON_GAIN\"",
+        "on_loss=\"release -u ana:******\"",
+        "passwd=\"******2\"",
+    ] {
+        assert!(load(&mut doc.clone(), &statement(edited), Method::Update).is_err(), "{edited}");
+    }
+    load(&mut doc, &statement("on_loss=\"echo ****** lost\""), Method::Update).unwrap();
+}
+
+#[test]
 fn an_edit_of_some_objects_removes_what_was_taken_out() {
     let mut doc = with("", "", "");
     for line in [

@@ -10,10 +10,15 @@ use xml::Document;
 /// The secrets in the CIB, and those of `cibsecret` if this user may read them.
 pub fn mask(cib: Option<&Document>) -> Mask {
     let mut mask = cib.map(Mask::of).unwrap_or_default();
+    add_stored(&mut mask);
+    mask
+}
+
+/// Adds the secrets of `cibsecret`, if this user may read them.
+pub fn add_stored(mask: &mut Mask) {
     for secret in runner::secrets::all(Path::new(runner::secrets::DIRECTORY)) {
         mask.add(&secret);
     }
-    mask
 }
 
 /// The CIB with masked exit reasons and reasons of checks. It is copied only if one of them has a secret.

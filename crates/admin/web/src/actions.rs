@@ -59,7 +59,7 @@ pub struct Command {
     pub private: std::collections::BTreeSet<String>,
     /// A word that is secret as a whole: anyone who has the URL of a webhook can post to it.
     pub secret: Option<String>,
-    /// The whole command, if it has options that the form lacks.
+    /// The whole command without secrets, if it has options that the form lacks.
     pub line: Option<String>,
 }
 
@@ -151,7 +151,7 @@ impl Command {
     /// The command as it would be typed, with secrets masked, because it is shown and logged.
     pub fn text(&self) -> String {
         if let Some(line) = &self.line {
-            return base::hide_embedded_secrets(line, base::HIDDEN_VALUE).into_owned();
+            return line.clone();
         }
 
         let quoted = |word: &String| {

@@ -17,6 +17,12 @@ const WORD_ENDINGS: [&str; 6] = ["credential", "credentials", "token", "key", "p
 const WORDS: [&str; 6] = ["pin", "pass", "psk", "community", "kg", "connection_string"];
 /// With one of these as its last word, the parameter only says where the secret is: `key_file`.
 const LOCATIONS: [&str; 3] = ["_file", "_path", "_dir"];
+/// The keys of Pacemaker's operations and transitions are identifiers.
+const PUBLIC_KEYS: [&str; 3] = ["operation_key", "transition-key", "transition_key"];
+/// The words that precede the credentials in an `Authorization` header.
+const SCHEMES: [&str; 5] = ["bearer", "basic", "token", "apikey", "oauth"];
+/// The spellings of a quote in a command, in a quoted command, and in XML.
+const QUOTES: [&str; 5] = ["\\\"", "\"", "'", "&quot;", "&apos;"];
 
 /// Whether the name is that of a password in any context, also as an XML attribute.
 #[must_use]
@@ -68,6 +74,14 @@ pub fn hide_embedded_secrets<'a>(value: &'a str, placeholder: &str) -> Cow<'a, s
     shown
 }
 
+/// Whether a parameter has the placeholder where a secret belongs, because it was copied from masked output.
+#[must_use]
+pub fn has_placeholder(name: &str, value: &str, placeholder: &str) -> bool {
+    value.contains(placeholder)
+        && (is_secret_name(name)
+            || embedded_secrets(value).into_iter().any(|secret| value[secret].contains(placeholder)))
+}
+
 /// Puts the secrets of the stored value back into a copy that was shown with placeholders and may have been edited. Returns
 /// `None` unless the copy has exactly one placeholder for each of them, each still under the same option or user.
 #[must_use]
@@ -76,8 +90,17 @@ pub fn restore_embedded_secrets(edited: &str, stored: &str, placeholder: &str) -
         let before = before.trim_end_matches(|c| !is_name_char(c));
         before[before.trim_end_matches(is_name_char).len()..].to_string()
     };
-    let secrets = embedded_secrets(stored);
+    let mut secrets = embedded_secrets(stored);
     let parts: Vec<&str> = edited.split(placeholder).collect();
+    if parts.iter().skip(1).any(|part| part.starts_with('*')) {
+        return None;
+    }
+    if parts.len() <= secrets.len() {
+        // An earlier release recognised fewer forms, and showed the others as they are.
+        let visible: Vec<&str> = embedded_secrets(edited).into_iter().map(|secret| &edited[secret]).collect();
+        secrets.retain(|secret| !visible.contains(&&stored[secret.clone()]));
+    }
+
     let (last, parts) = parts.split_last().filter(|(_, parts)| parts.len() == secrets.len())?;
     let mut restored = String::new();
     for (part, secret) in parts.iter().zip(secrets) {
@@ -90,26 +113,37 @@ pub fn restore_embedded_secrets(edited: &str, stored: &str, placeholder: &str) -
 }
 
 /// The places of the secrets inside a value, in order: `password=X` in mount, container or connection options, `--token X`,
-/// the `user=NAME%X` of CIFS, and `scheme://user:X@host`.
+/// the `user=NAME%X` of CIFS, `scheme://user:X@host`, `-u user:X`, HTTP headers with credentials, and `"token": "X"`.
 #[must_use]
 pub fn embedded_secrets(value: &str) -> Vec<Range<usize>> {
+    embedded_secrets_named(value, &is_secret_name)
+}
+
+/// The same as [`embedded_secrets`], for a caller that knows further secret names.
+#[must_use]
+pub fn embedded_secrets_named(value: &str, is_secret: &dyn Fn(&str) -> bool) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     let mut at = 0;
     while let Some(offset) = value[at..].find(['=', ' ', ':']) {
         let (before, rest) = value.split_at(at + offset);
-        let name = &before[before.trim_end_matches(is_name_char).len()..];
+        let (head, name) = split_last_name(before);
         let (separator, rest) = rest.split_at(1);
         at += offset + 1;
         let secret = match separator {
-            "=" if is_secret_name(name) => Some(option_value(rest)),
+            "=" if is_public_key(head, name) => None,
+            "=" | " " if name == "--oauth2-bearer" => Some(option_value(rest)),
+            "=" if is_secret(name) => Some(option_value(rest)),
             "=" if matches!(name, "user" | "username") => {
                 let own = option_value(rest);
                 rest[..own.end].find('%').map(|percent| percent + 1..own.end)
             }
-            " " if name.starts_with("--") && is_secret_name(name) && !rest.starts_with('-') => {
+            " " if name.strip_prefix("--").is_some_and(is_secret) && !rest.starts_with('-') => {
                 Some(option_value(rest))
             }
-            ":" => url_password(rest),
+            ":" if rest.starts_with("//") => url_password(rest),
+            ":" => login_password(before, rest)
+                .or_else(|| header_value(head, name, rest))
+                .or_else(|| json_value(before, rest)),
             _ => None,
         };
         if let Some(secret) = secret.filter(|secret| !secret.is_empty()) {
@@ -128,10 +162,8 @@ fn is_name_char(c: char) -> bool {
 /// ends only where another option visibly begins.
 fn option_value(text: &str) -> Range<usize> {
     let is_separator = |c: char| matches!(c, ',' | ';' | '&') || c.is_whitespace();
-    for quote in ['"', '\''] {
-        if let Some(length) = text.strip_prefix(quote).and_then(|inside| inside.find(quote)) {
-            return 1..1 + length;
-        }
+    if let Some(inside) = quoted(text) {
+        return inside;
     }
     let ends_value = |(at, separator): &(usize, &str)| {
         let next = &text[at + separator.len()..];
@@ -155,13 +187,94 @@ fn url_password(text: &str) -> Option<Range<usize>> {
     Some(start..start + length)
 }
 
-/// A POSIX extended regular expression for scripts that cannot call [`is_secret_name`]. With case ignored it matches
-/// every secret name as a whole, and also locations such as `key_file`.
-#[must_use]
-pub fn secret_name_regex() -> String {
-    const ANY: &str = "[a-z0-9_-]*";
-    let [substrings, endings, words] = [&SUBSTRINGS[..], &WORD_ENDINGS, &WORDS].map(|list| list.join("|"));
-    format!("({ANY}({substrings}){ANY}|({ANY}({endings})|({ANY}[_-])?({words}))([_-]{ANY})?)")
+/// The place of the password in what follows the colon of `-u user:X`, as curl and similar programs take it.
+fn login_password(before: &str, rest: &str) -> Option<Range<usize>> {
+    let head = before.trim_end_matches(|c: char| c.is_alphanumeric() || "_-.@+\\${}".contains(c));
+    let user = &before[head.len()..];
+    let (head, quote) = split_last_quote(head);
+    let (_, option) = split_last_name(head.trim_end_matches([' ', '=']));
+
+    // Short options can be combined, as in `-su`, and can have their value attached.
+    let is_short = option.starts_with('-') && !option.starts_with("--") && option.ends_with(['u', 'U']);
+    let is_long = matches!(option, "--user" | "--proxy-user" | "--auth");
+    if !is_short && !is_long && !user.starts_with("-u") {
+        return None;
+    }
+
+    // Container engines take a user and a group in the same form.
+    let password = argument_rest(rest, quote);
+    let is_numeric = [user, &rest[password.clone()]].iter().all(|id| id.parse::<u32>().is_ok());
+    let is_group = (is_numeric || *user == rest[password.clone()]) && !before.contains("curl");
+    (!is_group).then_some(password)
+}
+
+/// The place of the credentials in what follows the colon of an HTTP header.
+fn header_value(head: &str, name: &str, rest: &str) -> Option<Range<usize>> {
+    // Ordinary text also has colons, as in "invalid key: too short".
+    let (head, quote) = split_last_quote(head);
+    let (_, option) = split_last_name(head.trim_end_matches([' ', '=']));
+    let is_header = quote.is_some() || matches!(option, "-H" | "--header") || name.starts_with(['X', 'x']);
+    if !(is_authorization(name) || (is_header && is_secret_name(name))) {
+        return None;
+    }
+
+    let is_space = |c: char| matches!(c, ' ' | '\\');
+    let mut credentials = rest.trim_start_matches(is_space);
+    if let Some((scheme, after)) = credentials.split_once(is_space)
+        && SCHEMES.iter().any(|known| known.eq_ignore_ascii_case(scheme))
+    {
+        credentials = after.trim_start_matches(is_space);
+    }
+    Some(shifted(argument_rest(credentials, quote), rest.len() - credentials.len()))
+}
+
+/// The place of the string that follows the colon of a secret member of a JSON object.
+fn json_value(before: &str, rest: &str) -> Option<Range<usize>> {
+    let (head, closing) = split_last_quote(before);
+    let (_, name) = split_last_name(head);
+    if closing.is_none() || !(is_secret_name(name) || is_authorization(name)) {
+        return None;
+    }
+
+    let value = rest.trim_start();
+    Some(shifted(quoted(value)?, rest.len() - value.len()))
+}
+
+fn is_authorization(name: &str) -> bool {
+    name.to_ascii_lowercase().ends_with("authorization")
+}
+
+/// Pacemaker logs the result of an operation with `call=N key=KEY`.
+fn is_public_key(head: &str, name: &str) -> bool {
+    let follows_call = || head.rsplit(' ').nth(1).is_some_and(|word| word.starts_with("call="));
+    PUBLIC_KEYS.contains(&name) || (name == "key" && follows_call())
+}
+
+/// The place of the rest of a command's argument, which began with this quote or with none.
+fn argument_rest(text: &str, quote: Option<&str>) -> Range<usize> {
+    match quote {
+        Some(quote) => 0..text.find(quote).unwrap_or(text.len()),
+        None => quoted(text).unwrap_or_else(|| 0..text.find(char::is_whitespace).unwrap_or(text.len())),
+    }
+}
+
+/// The place of what is between the quotes, if the text starts with one.
+fn quoted(text: &str) -> Option<Range<usize>> {
+    let inside = |quote: &str| Some(shifted(0..text.strip_prefix(quote)?.find(quote)?, quote.len()));
+    QUOTES.into_iter().find_map(inside)
+}
+
+fn split_last_name(text: &str) -> (&str, &str) {
+    text.split_at(text.trim_end_matches(is_name_char).len())
+}
+
+fn split_last_quote(text: &str) -> (&str, Option<&'static str>) {
+    let split = |quote| Some((text.strip_suffix(quote)?, Some(quote)));
+    QUOTES.into_iter().find_map(split).unwrap_or((text, None))
+}
+
+fn shifted(range: Range<usize>, offset: usize) -> Range<usize> {
+    range.start + offset..range.end + offset
 }
 
 #[cfg(test)]
@@ -201,6 +314,13 @@ mod tests {
             ("--user ana --password x1 --verbose", "--user ana --password # --verbose"),
             ("host=db password=é1 port=5432", "host=db password=# port=5432"),
             ("https://ana:p@s/s@example.com:8443/hook", "https://ana:#@example.com:8443/hook"),
+            ("curl -H 'Authorization: Bearer x1' http://h/", "curl -H 'Authorization: Bearer #' http://h/"),
+            ("curl -H authorization: basic eDE= http://h/", "curl -H authorization: basic # http://h/"),
+            ("wget --header=\"PRIVATE-TOKEN: x 1\" h", "wget --header=\"PRIVATE-TOKEN: #\" h"),
+            ("curl -H X-Api-Key:x1 --oauth2-bearer x2", "curl -H X-Api-Key:# --oauth2-bearer #"),
+            ("curl -su ana:ana h -uana:x:1 h", "curl -su ana:# h -uana:# h"),
+            ("claim --user='a@b.c:x 1' -u ana:'x 2' h", "claim --user='a@b.c:#' -u ana:'#' h"),
+            (r#"-d '{"ip":"a","token": "x1"}'"#, r##"-d '{"ip":"a","token": "#"}'"##),
             ("redis://:x1@db https://h/?api_key=x2&a=b", "redis://:#@db https://h/?api_key=#&a=b"),
         ] {
             assert_eq!(hide_embedded_secrets(value, "#"), shown);
@@ -210,6 +330,10 @@ mod tests {
             "rw,user=ana,key_file=/k",
             "https://ana@h:8443/a@b",
             "n1:1;n2:2",
+            "--user 1000:100 -u www:www",
+            "curl -H 'Accept: text/plain' -u ana http://h:80/",
+            "invalid key: too short",
+            "ok | call=9 key=vip_start_0",
             "the password is unset",
             "password=",
         ] {
@@ -226,5 +350,6 @@ mod tests {
             Some("ro,password=x1,vers=3,token=x2")
         );
         assert_eq!([restored("token=#,password=#"), restored("password=#")], [None, None]);
+        assert_eq!(restored("password=#,token=x2").as_deref(), Some("password=x1,token=x2"));
     }
 }

@@ -6,8 +6,13 @@ use std::collections::BTreeSet;
 use base::HIDDEN_VALUE;
 use xml::{Document, Element};
 
-use crate::nvset::{self, NvPair};
+use crate::nvset::NvPair;
 
+/// The value of a parameter that `cibsecret` keeps outside the CIB.
+pub const EXTERNAL: &str = "lrm://";
+/// The end of the id of an element whose value was given by reference, and has nothing else that shows it to be secret. All
+/// tools and releases keep an id when they change the value.
+pub const MARK: &str = ".relevo-secret";
 /// The parameters that Pacemaker records as private for an agent that marks none.
 const ASSUMED_PRIVATE: [&str; 3] = ["password", "passwd", "user"];
 
@@ -40,14 +45,26 @@ impl Secrets {
         base::shown_value(name, value)
     }
 
+    /// Whether the whole `value` attribute of an element is secret.
+    pub fn has_secret_value(&self, element: Element<'_>) -> bool {
+        let value = element.attr("value").unwrap_or_default();
+        if value.is_empty() {
+            return false;
+        }
+
+        // The path of a webhook is often its only credential.
+        let is_webhook = element.name() == "recipient" && value.contains("://");
+        let is_marked = element.attr("id").is_some_and(|id| id.ends_with(MARK));
+        is_webhook
+            || is_marked
+            || NvPair::of(element).and_then(NvPair::name).is_some_and(|name| self.is_secret(name))
+    }
+
     /// Hides the secrets in all attributes of a document, such as a pair's value, a container's options or a recipient's URL.
     pub fn hide(&self, doc: &mut Document) {
-        let pairs = nvset::pairs_below(doc.root_element());
-        let is_secret = |pair: &NvPair<'_>| {
-            pair.entry().is_some_and(|(name, value)| !value.is_empty() && self.is_secret(name))
-        };
-        for pair in pairs.filter(is_secret).map(NvPair::node).collect::<Vec<_>>() {
-            doc.set_attr(pair, "value", HIDDEN_VALUE);
+        let secret = doc.root_element().descendants().filter(|element| self.has_secret_value(*element));
+        for element in secret.map(Element::id).collect::<Vec<_>>() {
+            doc.set_attr(element, "value", HIDDEN_VALUE);
         }
         hide_embedded(doc, HIDDEN_VALUE);
     }
@@ -92,7 +109,7 @@ mod tests {
     fn private_parameters_and_secrets_inside_values_are_hidden() {
         let mut cib = Document::parse(
             "<cib><configuration><nvpair name='licence' value='x1'/><nvpair name='user' value='ana'/>\
-             <podman options='-e DB_PASSWORD=x2'/><recipient value='https://u:x3@h/'/></configuration>\
+             <podman options='-e DB_PASSWORD=x2'/><recipient value='https://h/x3'/></configuration>\
              <status><lrm_rsc_op op-secure-params=' licence '/><lrm_rsc_op op-secure-params=' user password '/>\
              </status></cib>",
         )
@@ -100,6 +117,6 @@ mod tests {
         Secrets::of(&cib).hide(&mut cib);
         let text = cib.to_text();
         assert!(["x1", "x2", "x3"].iter().all(|secret| !text.contains(secret)), "{text}");
-        assert!(text.contains("\"ana\"") && text.contains("https://u:********@h/"), "{text}");
+        assert!(text.contains("\"ana\"") && text.contains("-e DB_PASSWORD=********"), "{text}");
     }
 }

@@ -113,10 +113,15 @@ fn of_change(change: Element<'_>, cib: &Document) -> Vec<Change> {
             if let Some(pair) = now.and_then(NvPair::of) {
                 return vec![of_pair(pair, owner.as_deref())];
             }
+            let has_secret = now.is_some_and(|now| Secrets::default().has_secret_value(now));
             let set = change.child("change-list").into_iter().flat_map(|list| list.children());
             let of_attribute = |attribute: Element<'_>| {
                 let name = attribute.attr("name").unwrap_or_default();
-                let value = attribute.attr("value").map(|value| shown(name, value));
+                let value = if has_secret && name == "value" {
+                    Some(base::HIDDEN_VALUE.into())
+                } else {
+                    attribute.attr("value").map(|value| shown(name, value))
+                };
                 Change::Pair { owner: None, name: name.to_string(), value }.to_stored()
             };
             let attributes = set.map(of_attribute).collect::<Vec<_>>().join(" ");
@@ -140,7 +145,9 @@ fn of_new(new: Element<'_>, owner: Option<&str>) -> Vec<Change> {
 
 fn of_pair(pair: NvPair<'_>, owner: Option<&str>) -> Change {
     let name = pair.name().or(pair.id()).unwrap_or_default();
-    let value = Some(shown(name, pair.value().unwrap_or_default()));
+    let is_secret = Secrets::default().has_secret_value(pair.element());
+    let value =
+        Some(shown(name, if is_secret { base::HIDDEN_VALUE } else { pair.value().unwrap_or_default() }));
     Change::Pair { owner: owner.map(str::to_string), name: name.to_string(), value }
 }
 

@@ -46,8 +46,6 @@ fn script(contents: &Contents, node: &str) -> String {
         ("NODE", node.to_owned()),
         ("FROM", (contents.from_s - MARGIN_S).to_string()),
         ("TO", (contents.to_s + MARGIN_S).to_string()),
-        ("SECRETS", base::secret_name_regex()),
-        ("MASK", contents.masks.join("\n")),
         ("PATTERNS", patterns.join("\n")),
         ("LOGS", contents.logs.join("\n")),
         ("FILES", contents.files.join("\n")),
@@ -125,54 +123,15 @@ mod tests {
 
     #[test]
     fn values_reach_the_script_as_they_are() {
-        let (masks, logs) = (vec!["it's".into(), "$(x)".into()], vec!["/a b.log".into()]);
+        let files = vec!["it's".into(), "$(x)".into()];
+        let logs = vec!["/a b.log".into()];
         let script = script(
-            &Contents { from_s: 100, to_s: 200, masks, logs, no_search: true, ..Contents::default() },
+            &Contents { from_s: 100, to_s: 200, files, logs, no_search: true, ..Contents::default() },
             "n1",
         );
         let text = script
-            .replace(COLLECTOR, "printf '%s|' \"$NODE\" \"$FROM\" \"$TO\" \"$MASK\" \"$LOGS\" \"$SEARCH\"");
+            .replace(COLLECTOR, "printf '%s|' \"$NODE\" \"$FROM\" \"$TO\" \"$FILES\" \"$LOGS\" \"$SEARCH\"");
         let output = Command::new("sh").args(["-c", &text]).output().unwrap();
         assert_eq!(String::from_utf8(output.stdout).unwrap(), "n1|90|210|it's\n$(x)|/a b.log|0|");
-    }
-
-    #[test]
-    fn every_secret_parameter_is_masked() {
-        let script = script(&Contents { masks: vec!["own.*".into()], ..Contents::default() }, "n1");
-        let (functions, _) = script.split_once("\nunpacked() {").unwrap();
-        let mask = |text: String| {
-            let script = format!("{functions}\nprintf '%s' \"$1\" | mask >&3");
-            String::from_utf8(Command::new("sh").args(["-c", &script, "sh", &text]).output().unwrap().stdout)
-                .unwrap()
-        };
-        let forms = |name: &str, value: &str| {
-            format!(
-                "<nvpair name=\"ip\" value=\"1\"/><nvpair name=\"{name}\" value=\"{value}\"/>\n\
-                 <nvpair value=\"{value}\" id=\"x\" name=\"{name}\"/>\n\
-                 <attributes {name}=\"{value}\" ip=\"1\"/>\npcs stonith update f {name}={value} ip=1\n"
-            )
-        };
-        for name in [
-            "passwd",
-            "Password",
-            "apikey",
-            "hexadecimal_kg",
-            "community",
-            "snmp_priv_passwd",
-            "secret_key",
-            "token",
-        ] {
-            assert_eq!(mask(forms(name, "hush")), forms(name, "****"));
-        }
-        let history =
-            "<lrm_rsc_op operation_key=\"a_start_0\" transition-key=\"1:2:0:x\"/>\n    token: 3000\n";
-        for kept in [forms("keyboard", "x"), forms("bypass", "x"), history.to_string()] {
-            assert_eq!(mask(kept.clone()), kept);
-        }
-        assert_eq!(
-            mask("<nvpair name=\"owner\" value=\"x\"/>".into()),
-            "<nvpair name=\"owner\" value=\"****\"/>"
-        );
-        assert_eq!(mask("    key: hush\n".into()), "    key: ****\n");
     }
 }

@@ -1,8 +1,8 @@
 # shellcheck shell=sh disable=SC2153
 # Collects what a report needs of one node and writes it to standard output, as an archive. It runs on nodes with any
 # cluster software, so it is plain sh. The caller puts these values in front of it: NODE, FROM and TO (seconds since
-# 1970), SECRETS (an extended regular expression), MASK and PATTERNS (one regular expression a line), LOGS, FILES and
-# EXCLUDED (one file a line), SEARCH, SOS and VERBOSE (0 or 1), and BETWEEN (a program for awk).
+# 1970), PATTERNS (one regular expression a line), LOGS, FILES and
+# EXCLUDED (one file a line), SEARCH, SOS and VERBOSE (0 or 1), and BETWEEN (a program for awk). The caller hides the secrets.
 export LC_ALL=C
 PATH=$PATH:/usr/sbin:/sbin
 umask 077
@@ -18,30 +18,6 @@ debug() { if [ "$VERBOSE" = 1 ]; then say "Debug: $*"; else printf '%s\n' "$*" >
 have() { command -v "$1" >/dev/null 2>&1; }
 each_line() { printf '%s\n' "$1" | sed '/^$/d'; }
 
-# Hides the values of parameters whose names look like those of secrets.
-each_line "$MASK" | sed 's|/|\\/|g; s|.*|/name="&"/s/value="[^"]*"/value="****"/g|' >../mask
-# The parameters that agents mark as private. The history also has `user` for agents that mark none.
-private=$({
-    cat "${OCF_ROOT:-/usr/lib/ocf}"/resource.d/*/* | grep -aE '<parameter .*private=.(1|true|yes)' |
-        sed -nE 's/.* name=.([A-Za-z0-9_-]+).*/\1/p'
-    cibadmin -Q -o status | grep -o 'op-secure-params="[^"]*' | cut -d'"' -f2 | tr ' ' '\n' | grep -vx user
-} 2>/dev/null | grep -xE '[A-Za-z0-9_-]+' | sort -u | paste -sd'|' -)
-SECRETS="($SECRETS${private:+|$private})"
-# The forms are a URL, an nvpair, NAME=VALUE in a command line or as an XML attribute, and the key in corosync.conf. Keys of
-# operations and transitions are not secret, and the scheduler needs them.
-cat >../secrets <<EOF
-s|(://[^/:@" ]*:)[^/" ]*@|\\1****@|g
-s/((^|[^a-z0-9_-])user(name)?=[^%,"' ]*%)[^,"' ]+/\\1****/g
-s/((^|[ "])--$SECRETS )[^-"' ][^"' ]*/\\1****/gI
-s/(name="$SECRETS"[^<>]* value=")[^"]*"/\\1****"/gI
-s/ value="[^"]*"([^<>]* name="$SECRETS")/ value="****"\\1/gI
-s/(operation_key|transition[-_]key)=/\\1\\r=/g
-s/((^|[^a-z0-9_-])(--)?$SECRETS=)("[^"]*"|'[^']*')/\\1"****"/gI
-s/((^|[^a-z0-9_-])(--)?$SECRETS=)[^"' ]+/\\1****/gI
-s/^([[:space:]]*key:).*/\\1 ****/
-s/\\r=/=/g
-EOF
-mask() { sed -E -f ../secrets | sed -f ../mask; }
 unpacked() {
     case $1 in
     *.gz) gzip -dc "$1" ;;
@@ -76,7 +52,7 @@ extract() {
     find "${1%/*}" -maxdepth 1 -type f \( -name "${1##*/}" -o -name "${1##*/}[.-]*" \) -newermt "@$FROM" \
         -printf '%T@ %p\n' 2>/dev/null | sort -n | cut -d' ' -f2- | while read -r part; do
         unpacked "$part"
-    done | awk -v from="$from" -v to="$to" "$BETWEEN" | mask >"$result"
+    done | awk -v from="$from" -v to="$to" "$BETWEEN" >"$result"
     [ ! -s "$result" ] || debug "Including the log $1"
 }
 
@@ -89,7 +65,7 @@ copy() {
         unpacked "$1" | awk -v from="$from" -v to="$to" "$BETWEEN"
     else
         unpacked "$1"
-    fi | mask >"$(printf '%s' "$name" | sed -E 's/\.(gz|bz2|xz)$//')"
+    fi >"$(printf '%s' "$name" | sed -E 's/\.(gz|bz2|xz)$//')"
 }
 
 system() {
@@ -124,7 +100,7 @@ state() {
 storage() {
     [ ! -e /proc/drbd ] || cat /proc/drbd
     have drbdadm || return 0
-    drbdadm dump 2>&1 | sed 's/\(shared-secret[ \t]*"\)[^"]*"/\1****"/'
+    drbdadm dump 2>&1
     drbdadm status 2>&1
 }
 
@@ -146,14 +122,15 @@ permissions() {
 }
 
 system >sysinfo.txt 2>&1
-state 2>&1 | mask >sysstats.txt
+state >sysstats.txt 2>&1
 storage >drbd_info.txt 2>&1
 locks >dlm_dump.txt 2>&1
 permissions >permissions.txt 2>&1
+grep -ahE '<parameter .*private=' "${OCF_ROOT:-/usr/lib/ocf}"/resource.d/*/* >private-parameters.txt 2>/dev/null
 
-[ ! -e /etc/corosync/corosync.conf ] || mask </etc/corosync/corosync.conf >corosync.conf
-[ ! -e /var/lib/pacemaker/cib/cib.xml ] || mask </var/lib/pacemaker/cib/cib.xml >cib.xml
-if have cibadmin && cibadmin -Ql 2>/dev/null | mask >cib.xml.live && [ -s cib.xml.live ]; then
+[ ! -e /etc/corosync/corosync.conf ] || cat /etc/corosync/corosync.conf >corosync.conf
+[ ! -e /var/lib/pacemaker/cib/cib.xml ] || cat /var/lib/pacemaker/cib/cib.xml >cib.xml
+if have cibadmin && cibadmin -Ql 2>/dev/null >cib.xml.live && [ -s cib.xml.live ]; then
     echo "$host" >RUNNING
     crm_mon -1 2>&1 | grep -v 'Last updated' >crm_mon.txt
     crm_node -p >members.txt 2>&1
@@ -163,7 +140,7 @@ else
     echo "$host" >STOPPED
 fi
 if have corosync-cmapctl && corosync-cmapctl >../cmap 2>/dev/null; then
-    sed 's/^\(totem\.key (.*) =\).*/\1 ****/' ../cmap >corosync.dump
+    mv ../cmap corosync.dump
     corosync-quorumtool -s -i >corosync.quorum 2>&1
     corosync-cfgtool -s >corosync.links 2>&1
     ! have corosync-blackbox || corosync-blackbox >corosync-blackbox-live.txt 2>&1
@@ -180,11 +157,7 @@ fi
 mkdir pengine
 find /var/lib/pacemaker/pengine -type f -name 'pe-*' -newermt "@$FROM" ! -newermt "@$TO" 2>/dev/null |
     while read -r input; do
-        case $input in
-        *.bz2) bzip2 -dc "$input" | mask | bzip2 ;;
-        *) mask <"$input" ;;
-        esac >"pengine/${input##*/}"
-        touch -r "$input" "pengine/${input##*/}"
+        cat "$input" >"pengine/${input##*/}"
     done
 rmdir pengine 2>/dev/null
 
@@ -201,8 +174,8 @@ find /var/lib/pacemaker/cores /var/lib/corosync -type f -name 'core*' -newermt "
 configured_logs | while read -r log; do extract "$log"; done
 each_line "$FILES" | while read -r file; do copy "$file"; done
 if have journalctl; then
-    journalctl --no-pager --since "$(date -d "@$FROM" '+%F %T')" --until "$(date -d "@$TO" '+%F %T')" 2>/dev/null |
-        mask >journal.log
+    journalctl --no-pager --since "$(date -d "@$FROM" '+%F %T')" --until "$(date -d "@$TO" '+%F %T')" 2>/dev/null \
+        >journal.log
 fi
 
 echo "Log pattern matches from $NODE:" >analysis.txt

@@ -1,9 +1,11 @@
 //! Collects each node's logs, configuration, scheduler inputs and status into one archive, for `crm_report` and `crm report`.
-//! `collect.sh` runs on each node and hides the secrets there; [`sanitize`] then applies the site's own rules.
+//! `collect.sh` runs on each node. This host then applies the site's own rules ([`sanitize`]) and hides the secrets.
 
 mod collect;
 mod compare;
+mod files;
 pub mod sanitize;
+mod secrets;
 
 use std::fs::{DirBuilder, File};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
@@ -36,6 +38,8 @@ pub enum Failure {
     Exists(PathBuf),
     #[error("{} exists and is not a report, so it is not replaced", .0.display())]
     NotAReport(PathBuf),
+    #[error("'{0}' is not a valid regular expression for the names to mask")]
+    InvalidMask(String),
     #[error("no data was collected from any node")]
     NothingCollected,
     #[error("none of bzip2, gzip and xz is installed: use --as-directory")]
@@ -101,7 +105,15 @@ pub fn make(
     });
     check_destination(&result, request.replace)?;
 
-    // Nothing appears under the final name before it has been sanitized.
+    let patterns = request
+        .contents
+        .masks
+        .iter()
+        .map(|text| secrets::name_pattern(text))
+        .collect::<Result<Vec<_>, _>>()?;
+
+    // An interrupted run must leave no secrets beside the destination, where a tool such as sos would archive them.
+    let raw = Staging::new(&std::env::temp_dir())?;
     let staging = Staging::new(parent)?;
     let base = staging.0.join(name);
     DirBuilder::new().mode(0o700).create(&base).map_err(at(&base))?;
@@ -110,7 +122,7 @@ pub fn make(
     let mut collected = Vec::new();
     for node in &request.nodes {
         let mut shell = if is_local(node) { collect::local_shell() } else { remote_shell(node) };
-        match collect::run(&mut shell, &request.contents, node, &base) {
+        match collect::run(&mut shell, &request.contents, node, &raw.0) {
             Ok(()) => collected.push(node.clone()),
             Err(reason) => {
                 reporter.report(Report::warning(BugReportStep::NodeFailed { node: node.clone(), reason }))
@@ -120,7 +132,10 @@ pub fn make(
     if collected.is_empty() {
         return Err(Failure::NothingCollected);
     }
-    request.rules.apply(&base, reporter).map_err(at(&base))?;
+
+    let mask = secrets::find(&raw.0, &patterns).map_err(at(&raw.0))?;
+    request.rules.apply(&raw.0, reporter).map_err(at(&raw.0))?;
+    secrets::copy_masked(&raw.0, &base, &mask).map_err(at(&base))?;
     summarize(&base, &collected)?;
 
     let finished = match packer {
@@ -153,7 +168,7 @@ fn check_destination(result: &Path, replace: bool) -> Result<(), Failure> {
     if has_other_content { Err(Failure::NotAReport(result.into())) } else { Ok(()) }
 }
 
-/// A private directory beside the result. The report has the whole configuration, whatever ACLs deny to other users.
+/// A private, temporary directory. The report has the whole configuration, whatever ACLs deny to other users.
 struct Staging(PathBuf);
 
 impl Staging {

@@ -4,14 +4,15 @@
 //! name or, if the rule ends with `:raw`, wherever they occur at all.
 
 use std::collections::BTreeSet;
-use std::io::{self, Read, Write};
-use std::path::{Path, PathBuf};
+use std::io;
+use std::path::Path;
 
 use cib_model::nvset::NvPair;
 use regex_lite::Regex;
 use xml::Document;
 
 use super::BugReportStep;
+use super::files::{files_below, is_cib, is_core, read, write};
 use crate::{Report, Reporter};
 
 const HIDDEN: &[u8] = b"******";
@@ -71,8 +72,7 @@ impl Rules {
             return Ok(());
         }
         let files = files_below(base)?;
-        // The nodes have hidden passwords already, so only the local CIB tells what else to look for. The scheduler inputs
-        // have the values that have changed since.
+        // The scheduler inputs have the values that have changed since.
         let mut secrets = BTreeSet::new();
         super::local_cib().iter().for_each(|cib| self.find_secrets(cib, &mut secrets));
         for path in files.iter().filter(|path| is_cib(path)) {
@@ -82,7 +82,7 @@ impl Rules {
         }
         let hider = Hider::new(&secrets);
         for path in files.iter().filter(|_| !secrets.is_empty()) {
-            if path.parent().is_some_and(|directory| directory.ends_with("cores")) {
+            if is_core(path) {
                 let file = path.strip_prefix(base).unwrap_or(path).display().to_string();
                 reporter.report(Report::warning(BugReportStep::CoreLeftOut { file }));
                 std::fs::remove_file(path)?;
@@ -170,47 +170,6 @@ impl Secret {
         };
         has(before, name) || has(after, &format!("name=\"{name}\""))
     }
-}
-
-fn files_below(directory: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut files = Vec::new();
-    for entry in directory.read_dir()? {
-        let (kind, path) = entry.and_then(|entry| Ok((entry.file_type()?, entry.path())))?;
-        if kind.is_dir() {
-            files.extend(files_below(&path)?);
-        } else if kind.is_file() {
-            files.push(path);
-        }
-    }
-    Ok(files)
-}
-
-fn is_cib(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    name.starts_with("cib.xml") || name.starts_with("pe-")
-}
-
-fn is_compressed(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension == "bz2")
-}
-
-fn read(path: &Path) -> io::Result<Vec<u8>> {
-    if !is_compressed(path) {
-        return std::fs::read(path);
-    }
-    let mut text = Vec::new();
-    bzip2::read::MultiBzDecoder::new(std::fs::File::open(path)?).read_to_end(&mut text)?;
-    Ok(text)
-}
-
-fn write(path: &Path, text: &[u8]) -> io::Result<()> {
-    if !is_compressed(path) {
-        return std::fs::write(path, text);
-    }
-    let mut encoder =
-        bzip2::write::BzEncoder::new(std::fs::File::create(path)?, bzip2::Compression::default());
-    encoder.write_all(text)?;
-    encoder.finish().map(drop)
 }
 
 #[cfg(test)]

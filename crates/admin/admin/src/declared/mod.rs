@@ -12,6 +12,7 @@ use cib_model::resource::Resource;
 use crm_lang::Kind;
 use crm_lang::declared::{self, Action, Applied, Difference, Source};
 pub use effects::Effects;
+use event_log::Mask;
 use snapshot::health::Level;
 use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
 use xml::Document;
@@ -112,7 +113,7 @@ pub fn plan(
     for finding in findings {
         let mistake = ApplyReport::Mistake {
             line: applied.lines.get(&finding.object).copied(),
-            reason: declared::without_secrets(&applied.doc, &finding.text),
+            reason: Mask::of(&applied.doc).apply(&finding.text),
         };
         reports.push(if finding.is_error { Report::forceable(mistake) } else { Report::warning(mistake) });
     }
@@ -297,7 +298,7 @@ pub fn commit(
 
     // The exit reason of an agent may quote a secret.
     let cib = env.load()?;
-    let shown = |text: String| declared::without_secrets(&cib, &text);
+    let shown = |text: String| Mask::of(&cib).apply(&text);
 
     let outcome = effects.verify(env, timeout_s, signals.as_ref());
     let failure = outcome

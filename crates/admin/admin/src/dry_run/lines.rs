@@ -1,7 +1,7 @@
 //! The differences that a change makes to a file, with secrets masked.
 
-use base::HIDDEN_VALUE;
 use cib_model::secrets::Secrets;
+use event_log::Mask;
 
 /// The number of unchanged lines shown around a change.
 const CONTEXT_LINES: usize = 2;
@@ -22,38 +22,18 @@ pub fn change_with(name: &str, old: Option<&str>, new: &str, secrets: &Secrets) 
     let whole = |text: &str| text.trim_end().lines().map(|line| format!("{line}\n")).collect::<String>();
     let (old, new) = (whole(old.unwrap_or_default()), whole(new));
     let lines = base::diff::unified(&old, &new, CONTEXT_LINES);
+
+    let mut mask = Mask::default();
+    mask.add_names(secrets.private.iter().cloned());
     lines
         .lines()
-        .map(|line| masked(line, secrets))
+        .map(|line| mask.apply_to_line(line))
         .fold(format!("{name} {verb}:"), |text, line| format!("{text}\n{line}"))
 }
 
 /// The same for a file with keys or tokens.
 pub fn secret(name: &str) -> String {
     format!("{name} is written; its content is not shown.")
-}
-
-/// A line of the CIB or of corosync.conf with the value of a password or key masked.
-fn masked(line: &str, secrets: &Secrets) -> String {
-    if let Some((name, _)) = line.split_once(':')
-        && name.trim_start_matches(['+', '-']).trim() == "key"
-    {
-        return format!("{name}: {HIDDEN_VALUE}");
-    }
-    // Quotes inside values are written as entities.
-    let attribute = |name: &str| {
-        let (before, rest) = line.split_once(&format!(" {name}=\""))?;
-        rest.split_once('"').map(|(value, after)| (before, value, after))
-    };
-    match (attribute("name"), attribute("value")) {
-        (Some((_, name, _)), Some((before, _, after))) if secrets.is_secret(name) => {
-            format!("{before} value=\"{HIDDEN_VALUE}\"{after}")
-        }
-        _ => {
-            let shown = line.split('"').map(|part| base::hide_embedded_secrets(part, HIDDEN_VALUE));
-            shown.collect::<Vec<_>>().join("\"")
-        }
-    }
 }
 
 #[cfg(test)]

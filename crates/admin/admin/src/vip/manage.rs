@@ -37,7 +37,7 @@ pub struct VirtualIp {
     pub health: Vec<(String, Vec<String>)>,
     /// What keeps it from following its checks, and the parts that have failed.
     pub warnings: Vec<String>,
-    /// The command that defines it; `None` for a plain IPaddr2 resource.
+    /// The command that defines it, without secrets; `None` for a plain IPaddr2 resource.
     pub command: Option<String>,
 }
 
@@ -173,7 +173,7 @@ pub fn list(cib: &Document) -> Vec<VirtualIp> {
                     .map(|node| (node.clone(), problems(cib, node, vip)))
                     .collect(),
                 warnings: warnings(cib, &state, vip),
-                command: Some(Request::of(vip).command()),
+                command: Some(Request::of(vip).shown_command()),
             }),
             None => all.push(VirtualIp {
                 id: id.into(),

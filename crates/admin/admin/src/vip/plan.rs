@@ -15,7 +15,7 @@ use super::edit::{Edit, Tie};
 use super::keepalived::Holder;
 use super::layout::{Changes, Layout, Placed};
 use super::manage::{self, node_named};
-use super::request::{Address, TimedCheck, Wanted, is_gateway};
+use super::request::{Address, TimedCheck, Wanted, is_gateway, shown};
 use super::survey::{self, Problem, Question, Survey};
 use super::{Request, Role, Step, conversion, fast, new_cluster};
 use crate::cluster::conf::{self, Nameless};
@@ -265,7 +265,8 @@ impl Planner {
         }
 
         if let Some(existing) = existing.as_ref().filter(|vip| !vip.is_legacy) {
-            self.notes.push(format!("This replaces the definition: {}", Request::of(existing).command()));
+            self.notes
+                .push(format!("This replaces the definition: {}", Request::of(existing).shown_command()));
         }
         self.notes.extend(notes(&layout));
         self.ids.push(id);
@@ -570,7 +571,7 @@ fn circular_checks(wanted: &Wanted<'_>) -> Reports {
         };
 
         if let Some(address) = wanted.addresses.iter().find(|address| named.contains(&address.ip)) {
-            let report = PlanReport::Circular { check: text, ip: address.ip.to_string() };
+            let report = PlanReport::Circular { check: shown(&text), ip: address.ip.to_string() };
             issues.push(if timed.is_required { Report::forceable(report) } else { Report::warning(report) });
         }
     }
@@ -653,7 +654,7 @@ fn notes(layout: &Layout<'_>) -> Vec<String> {
         vec![format!("{id} moves if its node fails, or an interface is down for {}.", layout.hold())];
 
     for check in &wanted.checks {
-        let subject = check.check.as_ref().map_or("the service".into(), ToString::to_string);
+        let subject = check.check.as_ref().map_or("the service".into(), |check| shown(&check.to_string()));
         let otherwise = if check.is_required {
             "If no node passes, none holds it"
         } else {

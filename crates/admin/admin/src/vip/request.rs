@@ -34,14 +34,20 @@ reports! {
         Ipv6Label = Other("An IPv6 address cannot have a label"),
         LinkLocal { ip: String } = Other("{ip} is link-local, so its interface must be given, as in {ip}/64@eth0"),
         Service { text: String } = Other("'{text}' is not a systemd unit, such as systemd:haproxy"),
-        Invalid { text: String, reason: String } = Other("{text:?} is not valid: {reason}"),
+        Invalid { text: String, reason: String } = Other("{:?} is not valid: {reason}", shown(text)),
         Route { text: String } = Other(
             "{text:?} is not a route such as '203.0.113.0/24 via 192.0.2.1'; its options are {}", vip_route::OPTIONS.join(", ")
         ),
         Count = Other("fall and rise are numbers from {} to {}", COUNTS.start(), COUNTS.end()),
         PerCheck { option: &'static str } = Other("--{option} needs a service or a check; give it after the check to which it applies"),
+        Placeholder { option: &'static str } = Other("--{option} has a placeholder in place of a secret; 'relevo vip config' prints the stored value"),
         Needs { option: &'static str, other: &'static str } = Other("{option} needs {other}"),
     }
+}
+
+/// A check or a hook as it may be shown.
+pub(super) fn shown(text: &str) -> String {
+    base::hide_embedded_secrets(text, base::HIDDEN_VALUE).into_owned()
 }
 
 /// A time, written as `500ms`, or in seconds as `2`, `0.5` or `2s`.
@@ -405,8 +411,8 @@ impl Request {
         words
     }
 
-    /// The equivalent command line.
-    pub fn command(&self) -> String {
+    /// The options of the equivalent command, each with its values.
+    fn options(&self) -> Vec<(&'static str, Vec<String>)> {
         let mut options = vec![
             ("id", texts(&self.id)),
             ("nodes", texts((!self.nodes.is_empty()).then(|| self.nodes.join(",")))),
@@ -428,11 +434,24 @@ impl Request {
             ("prefer", texts(&self.prefer)),
             ("prefer-delay", texts(self.prefer_delay)),
         ]);
+        options
+    }
 
+    /// The equivalent command line, with its secrets.
+    pub fn command(&self) -> String {
+        self.command_with(word)
+    }
+
+    /// The equivalent command line as it may be shown.
+    pub fn shown_command(&self) -> String {
+        self.command_with(|value| word(&shown(value)))
+    }
+
+    fn command_with(&self, quoted: fn(&str) -> String) -> String {
         let mut words = vec!["relevo vip add".to_string()];
         words.extend(self.addresses.iter().map(|address| word(address)));
-        for (name, values) in options {
-            words.extend(values.iter().map(|value| format!("--{name} {}", word(value))));
+        for (name, values) in self.options() {
+            words.extend(values.iter().map(|value| format!("--{name} {}", quoted(value))));
         }
         words.extend(self.is_fast.then(|| "--fast".into()));
         words.join(" ")
@@ -452,6 +471,11 @@ impl Request {
     }
 
     fn check_options(&self) -> Result<(), RequestReport> {
+        for (option, values) in self.options() {
+            if values.iter().any(|value| value.contains(base::HIDDEN_VALUE)) {
+                return Err(RequestReport::Placeholder { option });
+            }
+        }
         for name in &self.tracked {
             require_name(name, "an interface", MAX_INTERFACE_BYTES)?;
         }

@@ -87,3 +87,17 @@ fn dropping_the_first_address_does_not_restart_the_second() {
     assert_eq!(changes.obsolete, ["vip"]);
     assert!(changes.main.iter().all(|edit| !edit.to_string().contains(" ip=")));
 }
+
+#[test]
+fn a_shown_request_has_no_secrets_and_cannot_be_stored() {
+    let request = |token: &str| Request {
+        addresses: vec!["192.0.2.10".into()],
+        on_gain: Some(format!("/bin/claim -H 'Authorization: Bearer {token}' --password={token}")),
+        ..Request::default()
+    };
+    let masked = request(base::HIDDEN_VALUE);
+
+    assert_eq!(request("hush").shown_command(), masked.command());
+    assert!(request("hush").validate().is_ok());
+    assert!(masked.validate().unwrap_err().to_string().contains("placeholder"));
+}

@@ -18,7 +18,7 @@ use crate::render::{self, Format};
 use crate::{Environment, Error, Key, Kind, Object, compare, objects, script};
 use operational::Operational;
 use references::Resolver;
-pub use references::{Lookup, Reference, without_secrets};
+pub use references::{Lookup, Reference};
 use unmentioned::Unmentioned;
 
 /// The order of resources decides ties in their placement, so it is kept.

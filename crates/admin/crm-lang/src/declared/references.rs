@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use cib_model::secrets::{FREE_TEXT_ATTRIBUTES, Secrets};
+use cib_model::secrets::{EXTERNAL, FREE_TEXT_ATTRIBUTES, MARK, Secrets};
 use xml::{Document, Element, NodeId, NodeKind};
 
 use crate::object::elements;
@@ -10,13 +10,6 @@ use crate::parse::Definition;
 use crate::{Error, Object, objects};
 
 const PREFIX: &str = "RELEVO_SECRET_";
-/// The value of a parameter that `cibsecret` keeps outside the CIB.
-const EXTERNAL: &str = "lrm://";
-/// The end of the id of an element whose value was given by reference, and has nothing else that shows it to be secret. All
-/// tools and releases keep an id when they change the value.
-const MARK: &str = ".relevo-secret";
-/// A shorter secret cannot be told from the other parts of a message.
-const HIDDEN_LENGTH_MIN: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reference<'a> {
@@ -61,15 +54,10 @@ impl<'d> Slot<'d> {
     }
 
     fn is_secret(self, secrets: &Secrets) -> bool {
-        // The path of a webhook is often its only credential.
-        let is_webhook = self.element.name() == "recipient" && self.value.contains("://");
         // A stored value that looks like a reference could not be written literally.
         let is_ambiguous = resembles_reference(self.value);
-        let is_marked =
-            self.element.attr("id").is_some_and(|id| id.ends_with(MARK)) && !self.value.is_empty();
         self.value != EXTERNAL
-            && (is_marked
-                || is_webhook
+            && (secrets.has_secret_value(self.element)
                 || is_ambiguous
                 || secrets.shown(self.name(), self.value) != self.value)
     }
@@ -95,15 +83,6 @@ fn named_secrets(doc: &Document) -> Vec<(String, Slot<'_>)> {
         *name = format!("{name}_{:.8}", xml::md5_hex(place.as_bytes()).to_ascii_uppercase());
     }
     found
-}
-
-/// A message about a configuration, as it may be shown.
-pub fn without_secrets(doc: &Document, text: &str) -> String {
-    let mut text = text.to_string();
-    for (_, slot) in named_secrets(doc).iter().filter(|(_, slot)| slot.value.len() >= HIDDEN_LENGTH_MIN) {
-        text = text.replace(slot.value, base::HIDDEN_VALUE);
-    }
-    text
 }
 
 /// A statement that is commented out may still have its password.
@@ -138,14 +117,17 @@ pub(super) fn replace_secrets(doc: &mut Document, directory: Option<&str>) -> Ve
 
 /// Refuses a reference from an export, which would otherwise overwrite the password that it stands for.
 pub(crate) fn refuse_unresolved(definition: &Definition) -> Result<(), Error> {
-    let is_exported = |slot: &Slot<'_>| Reference::parse(slot.value).is_some() && slot.value.contains(PREFIX);
-    match slots(definition.object()).find(is_exported) {
-        Some(slot) => Err(Error::Secret {
-            reference: slot.value.into(),
-            reason: "only 'relevo apply' reads references".into(),
-        }),
-        None => Ok(()),
+    for slot in slots(definition.object()).filter(|slot| slot.value.contains(PREFIX)) {
+        if let Some(start) = ["@env:", "@file:"].iter().find_map(|kind| slot.value.find(kind)) {
+            let reason = if start == 0 {
+                "only 'relevo apply' reads references"
+            } else {
+                "a reference must be the whole value"
+            };
+            return Err(Error::Secret { reference: slot.value[start..].into(), reason: reason.into() });
+        }
     }
+    Ok(())
 }
 
 /// Properties and defaults get the id of their set only when they are stored.

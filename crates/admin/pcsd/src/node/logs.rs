@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use corosync_conf::Section;
+use event_log::Mask;
 use web::{Filter, NodeLog};
 
 /// The name of the `/remote/` call.
@@ -43,7 +44,16 @@ pub async fn read(filter: &Filter) -> Result<NodeLog, String> {
             )
         }
     };
-    Ok(NodeLog { source, lines: lines(&text, filter) })
+
+    let mask = tokio::task::spawn_blocking(stored_secrets);
+    let mask = mask.await.map_err(|error| error.to_string())?;
+    Ok(NodeLog { source, lines: masked_lines(&text, filter, &mask) })
+}
+
+/// Uses the stored CIB, because logs are needed most when the daemons do not answer. A host without a cluster has none.
+fn stored_secrets() -> Mask {
+    let cib = pacemaker_client::read_document(&admin::Paths::default().cib_dir.join("cib.xml"));
+    snapshot::secrets::mask(cib.ok().as_ref())
 }
 
 fn pacemaker_file() -> PathBuf {
@@ -84,56 +94,35 @@ async fn journal(unit: &str) -> std::io::Result<String> {
 }
 
 /// Lines are searched after masking, so that a search cannot confirm a secret.
-fn lines(text: &str, filter: &Filter) -> Vec<String> {
+fn masked_lines(text: &str, filter: &Filter, mask: &Mask) -> Vec<String> {
     let shown = text
         .lines()
         .rev()
         .filter(|line| !line.is_empty() && filter.matches_level(line))
-        .map(|line| masked(&line.chars().take(LINE_CHARS_MAX).collect::<String>()));
+        .map(|line| mask.apply_to_line(line).chars().take(LINE_CHARS_MAX).collect::<String>());
     let mut lines: Vec<String> = shown.filter(|line| filter.matches(|| line)).take(LINES_MAX).collect();
     lines.reverse();
     lines
-}
-
-/// Hides the rest of a line after `SECRET=` or `name="SECRET"`. Where the value ends is unknown, because it may contain spaces.
-/// Passwords in URLs are hidden too.
-fn masked(line: &str) -> String {
-    let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
-    let secret = line.match_indices('=').find_map(|(at, _)| {
-        let name = line[..at].rsplit(|c| !is_name(c)).next().unwrap_or_default();
-        let rest = line[at + 1..].trim_start_matches(['"', '\'']);
-        let value = rest.split(|c| !is_name(c)).next().unwrap_or_default();
-        match name {
-            "name" if base::is_secret_name(value) => {
-                Some(format!("{}{value} ", &line[..line.len() - rest.len()]))
-            }
-            // Pacemaker ends the result of an operation with its call number and its key.
-            "key" if line[..at].rsplit(' ').nth(1).is_some_and(|word| word.starts_with("call=")) => None,
-            _ => base::is_secret_name(name).then(|| line[..=at].to_string()),
-        }
-    });
-    let line = secret.map_or_else(|| line.to_string(), |start| start + base::HIDDEN_VALUE);
-    let without_password = |word: &str| match word.contains("://") {
-        true => base::hide_embedded_secrets(word, base::HIDDEN_VALUE).into_owned(),
-        false => word.to_string(),
-    };
-    line.split(' ').map(without_password).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn lines(text: &str, filter: &Filter) -> Vec<String> {
+        masked_lines(text, filter, &Mask::default())
+    }
+
     #[test]
     fn secrets_are_hidden_and_cannot_be_searched() {
         let text = "ip=10.0.0.1 é=1\nfence: OCF_RESKEY_passwd='hush hush' x=1\n<nvpair name=\"password\" value=\"hush\"/>\n";
         assert_eq!(
             lines(text, &Filter::default()),
-            ["ip=10.0.0.1 é=1", "fence: OCF_RESKEY_passwd=********", "<nvpair name=\"password ********"]
-        );
-        assert_eq!(
-            ["ok | call=9 key=vip_start_0", "run key=hush"].map(masked),
-            ["ok | call=9 key=vip_start_0", "run key=********"]
+            [
+                "ip=10.0.0.1 é=1",
+                "fence: OCF_RESKEY_passwd='********' x=1",
+                "<nvpair name=\"password\" value=\"********\"/>"
+            ]
         );
         assert_eq!(lines(text, &Filter::search("hush")), [""; 0]);
         assert_eq!(lines(text, &Filter::search("IP 10.0")).len(), 1);

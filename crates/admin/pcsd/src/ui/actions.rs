@@ -70,7 +70,7 @@ fn command_of(shown: &Observed, panel: &Panel) -> Option<Command> {
     if let ["ocf", provider, kind] = agent.split(':').collect::<Vec<_>>()[..] {
         command.private = admin::agent::private_parameters_of(&admin::AgentDirs::default(), provider, kind);
     }
-    command.line = virtual_ip::edited(shown, panel).map(|request| request.command());
+    command.line = virtual_ip::edited(shown, panel).map(|request| request.shown_command());
     Some(command)
 }
 

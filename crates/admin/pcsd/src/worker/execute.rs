@@ -33,7 +33,6 @@ reports! {
     enum WorkerReport {
         IsFenceDevice { id: String } = Other("This command does not accept stonith resources."),
         IsNoFenceDevice { id: String } = Other("This command does not accept resources."),
-        Placeholder { name: String } = Other("The value of {name} has a placeholder in place of a secret; enter the real value"),
         NoGroup { member: String } = Other("To place the resource before {member}, enter the name of its group"),
         ConfirmedFenced { target: String } = Other("Node: {target} confirmed fenced"),
         /// A line that the equivalent pcs command prints.
@@ -129,7 +128,9 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
         }
         R::Update(pairs) | R::UpdateFenceDevice(pairs) => {
             if let Some((name, _)) = pairs.iter().find(|(_, value)| value.contains(base::HIDDEN_VALUE)) {
-                return Err(Error::failed(WorkerReport::Placeholder { name: name.clone() }));
+                return Err(Error::failed(admin::validation::ValueReport::Placeholder {
+                    option_name: name.clone(),
+                }));
             }
             resource::update(env, &resource::Update { id, parameters: Pairs(pairs), ..Default::default() })
         }

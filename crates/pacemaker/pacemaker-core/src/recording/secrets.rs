@@ -57,6 +57,10 @@ impl Secrets {
     fn without_embedded(&mut self, value: &str) -> Option<String> {
         let mut hidden = None;
         for secret in base::embedded_secrets(value).into_iter().rev() {
+            // A secret that ends at a space would be only the first word of its placeholder.
+            if value[secret.clone()] == *"(hidden" {
+                continue;
+            }
             if let Some(stand_in) = self.stand_in(&value[secret.clone()]) {
                 hidden.get_or_insert_with(|| value.to_string()).replace_range(secret, &stand_in);
             }
@@ -119,7 +123,8 @@ impl Secrets {
                 secret.push(value.to_string());
             }
         }
-        if document.name(node) == "change-attr" && self.is_change_of_secret(document, node) {
+        let is_changed = document.name(node) == "change-attr" && self.is_change_of_secret(document, node);
+        if is_changed || is_secret_recipient(document, node) {
             secret.push("value".to_string());
         }
         for name in secret {
@@ -144,7 +149,9 @@ impl Secrets {
         let result = change.and_then(|change| document.child(change, "change-result"));
         let changed = result.and_then(|result| document.first_child(result));
         let name = changed.and_then(|pair| document.attr(pair, "name").or_else(|| document.attr(pair, "id")));
-        document.attr(node, "name") == Some("value") && name.is_some_and(|name| self.is_parameter(name))
+        document.attr(node, "name") == Some("value")
+            && (name.is_some_and(|name| self.is_parameter(name))
+                || changed.is_some_and(|changed| is_secret_recipient(document, changed)))
     }
 
     pub fn hide_input(&mut self, input: &mut Input) {
@@ -184,6 +191,12 @@ impl Secrets {
             _ => {}
         }
     }
+}
+
+/// Whether the node is an alert's recipient with a secret address.
+fn is_secret_recipient(document: &Document, node: NodeId) -> bool {
+    document.name(node) == "recipient"
+        && cib_model::secrets::Secrets::default().has_secret_value(document.element(node))
 }
 
 pub(super) fn is_stand_in(value: &str) -> bool {

@@ -141,7 +141,7 @@ fn merge(service: &Service, found: &[(String, Inspection)], issues: &mut Reports
         } else if own != other {
             issues.push(Report::forceable(TakeoverReport::Differs {
                 node: node.clone(),
-                command: other.command(),
+                command: other.shown_command(),
             }));
         }
     }
