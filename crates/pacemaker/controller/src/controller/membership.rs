@@ -252,9 +252,8 @@ impl Controller {
             for id in arrived {
                 self.integration.offer(&mut self.cx, env, *id);
             }
-        } else {
-            self.leadership.shorten_seeking(&mut self.cx, env);
         }
+        self.leadership.shorten_seeking(&mut self.cx, env);
     }
 
     /// The others continued without this node. It must report to their DC before it does anything.

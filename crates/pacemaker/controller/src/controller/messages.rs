@@ -230,7 +230,6 @@ impl Controller {
     pub fn request_shutdown(&mut self, env: &Env<'_>) {
         match self.role() {
             Role::Starting => self.cx.out.push(Output::Exit),
-            Role::Seeking if self.cx.peers.running().count() <= 1 => self.start_election(env),
             Role::Seeking | Role::Member | Role::Dc => self.ask_to_leave(env),
         }
         self.progress(env);

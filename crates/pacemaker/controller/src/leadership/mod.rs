@@ -45,6 +45,8 @@ pub(crate) struct Leadership {
     role: Role,
     dc: Option<NodeId>,
     election: Election,
+    /// When `dc-deadtime` ends, in ms; 0 once there has been a DC.
+    deadtime_end_ms: u64,
 }
 
 impl Leadership {
@@ -68,14 +70,16 @@ impl Leadership {
         } else {
             env.options().interval_ms("dc-deadtime").unwrap_or(DC_DEADTIME_MS)
         };
+        self.deadtime_end_ms = env.now_ms.saturating_add(wait_ms);
         cx.timers.start(Timer::Seek, env.now_ms, wait_ms);
         cx.out.send(env, "peer_update_callback", Route::to_all("hello"), None, &[]);
     }
 
-    /// Gives up any role, and waits briefly for an offer from the DC of the other nodes.
+    /// Gives up any role, and waits for an offer from the DC of the other nodes: briefly, or for the rest of `dc-deadtime`.
     pub fn seek_again(&mut self, cx: &mut Context, env: &Env<'_>) {
         self.resign(cx);
-        cx.timers.start(Timer::Seek, env.now_ms, OFFER_WAIT_MS);
+        let deadtime_left_ms = self.deadtime_end_ms.saturating_sub(env.now_ms);
+        cx.timers.start(Timer::Seek, env.now_ms, deadtime_left_ms.max(OFFER_WAIT_MS));
     }
 
     /// `dc-deadtime` waits for absent nodes, so it ends early when there are none.
@@ -206,6 +210,7 @@ impl Leadership {
     pub fn follow(&mut self, cx: &mut Context, dc: NodeId) {
         self.stop_election(cx);
         self.election.settle();
+        self.deadtime_end_ms = 0;
         cx.timers.stop(Timer::Seek);
 
         self.dc = Some(dc);

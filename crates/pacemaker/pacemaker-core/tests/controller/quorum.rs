@@ -1,7 +1,7 @@
 //! Losing and gaining quorum.
 
 use base::NodeId;
-use pacemaker_core::Input;
+use pacemaker_core::{Group, Input, Members};
 
 use super::cluster::Cluster;
 use super::{on_n2, primitive, promotable};
@@ -202,4 +202,26 @@ fn starts_follow_at_once_when_the_node_that_brought_quorum_has_joined() {
 
     assert_eq!(cluster.labels(NodeId(1)), ["probe"]);
     assert_eq!(cluster.labels(NodeId(2)), ["probe", "start"]);
+}
+
+#[test]
+fn neither_a_shutdown_nor_a_pause_shortens_dc_deadtime() {
+    let alone = Members { nodes: vec![NodeId(1)], ..Members::default() };
+    let after_pause = Members { dead: vec![NodeId(2)], after_pause: true, ..alone.clone() };
+    for (members, shuts_down) in [(alone, true), (after_pause, false)] {
+        let mut cluster = lone_node("dc-deadtime=60s");
+        set_ring(&mut cluster, &[1], true);
+        let earlier = Members { nodes: [&members.nodes[..], &members.dead].concat(), ..Members::default() };
+        cluster.tell(NodeId(1), Input::Members { group: Group::Controller, members: earlier });
+        cluster.tell(NodeId(1), Input::Members { group: Group::Controller, members });
+        set_ring(&mut cluster, &[1], true);
+        if shuts_down {
+            cluster.tell(NodeId(1), Input::ShutdownRequest);
+        }
+
+        cluster.wait(59_000);
+        assert!(!cluster.has_noted(NodeId(1), "Taking over DC"), "{shuts_down}");
+        cluster.wait(2_000);
+        assert!(cluster.has_noted(NodeId(1), "Taking over DC"), "{shuts_down}");
+    }
 }
