@@ -201,6 +201,10 @@ impl Controller {
 
     /// Advances the join, the transition and the next scheduler run as far as possible.
     fn progress(&mut self, env: &Env<'_>) {
+        // If the wait resumed when a node is lost again, it would delay only the DC's side of a fence race.
+        if self.cx.are_all_nodes_running() {
+            self.cx.quorum.end_grace();
+        }
         if self.is_dc() {
             Exchange::broadcast(&mut self.cx, env);
         }

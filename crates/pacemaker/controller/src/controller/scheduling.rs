@@ -333,15 +333,7 @@ impl Controller {
     /// How long a graph must wait for nodes that may be about to join, because it would fence them or start what they run.
     fn deferral_ms(&self, env: &Env<'_>, graph: &Graph) -> Option<u64> {
         let left_ms = self.cx.quorum.grace_left_ms(env.now_ms)?;
-        if self.cx.are_all_nodes_running() {
-            return None;
-        }
-
-        // As upstream, resources start as soon as the nodes that brought quorum have joined. If only the votes have changed,
-        // as with a quorum device, the whole wait applies.
-        let have_joined = self.cx.peers.have_newcomers_arrived(env.now_ms);
-        let starts_too_early = !have_joined && !graph.activations().is_empty();
-        (graph.fences() || starts_too_early).then_some(left_ms)
+        (graph.fences() || !graph.activations().is_empty()).then_some(left_ms)
     }
 
     fn begin_graph(&mut self, mut graph: Graph) {

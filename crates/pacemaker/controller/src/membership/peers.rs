@@ -255,12 +255,6 @@ impl Peers {
         self.all().any(|peer| peer.is_in_ring && !peer.is_running() && peer.id != self.own)
     }
 
-    /// Whether another node has just entered the ring, and all members run a controller.
-    pub fn have_newcomers_arrived(&self, now_ms: u64) -> bool {
-        let is_new = |peer: &Peer| peer.id != self.own && now_ms < peer.entered_ms + super::quorum::GRACE_MS;
-        self.running().any(is_new) && !self.has_member_without_controller()
-    }
-
     pub(super) fn add(&mut self, id: NodeId) {
         self.entry(id);
     }

@@ -4,7 +4,7 @@ use cib_model::ClusterOptions;
 
 /// How long a DC that has just gained quorum waits for further nodes, in ms (as upstream). Nodes tend to come back together,
 /// and the first of them must not get the others fenced, or their resources started a second time.
-pub(super) const GRACE_MS: u64 = 5_000;
+const GRACE_MS: u64 = 5_000;
 
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Quorum {
@@ -24,6 +24,12 @@ impl Quorum {
 
     pub fn is_held(self) -> bool {
         matches!(self, Quorum::Held { .. })
+    }
+
+    pub fn end_grace(&mut self) {
+        if let Quorum::Held { grace_until_ms } = self {
+            *grace_until_ms = 0;
+        }
     }
 
     /// What is left of the grace period after gaining quorum, in ms.

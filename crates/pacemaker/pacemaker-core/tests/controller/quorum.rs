@@ -190,16 +190,19 @@ fn starts_wait_after_gaining_quorum_if_no_controller_joins() {
     }
 }
 
+/// The third node may still be stopping its resources behind a switch port that returns a moment later.
 #[test]
-fn starts_follow_at_once_when_the_node_that_brought_quorum_has_joined() {
+fn starts_wait_for_an_absent_node_after_the_one_that_brought_quorum_has_joined() {
     let mut cluster = unfenced_lone_dc();
     set_ring(&mut cluster, &[1, 2], true);
     cluster.wait(2_000);
 
     cluster.hung.remove(&NodeId(2));
     cluster.form(&[NodeId(1), NodeId(2)]);
-    cluster.wait(100);
+    cluster.wait(2_500);
+    assert!(!cluster.labels(NodeId(2)).contains(&"start".to_string()));
 
+    cluster.wait(1_000);
     assert_eq!(cluster.labels(NodeId(1)), ["probe"]);
     assert_eq!(cluster.labels(NodeId(2)), ["probe", "start"]);
 }
@@ -224,4 +227,17 @@ fn neither_a_shutdown_nor_a_pause_shortens_dc_deadtime() {
         cluster.wait(2_000);
         assert!(cluster.has_noted(NodeId(1), "Taking over DC"), "{shuts_down}");
     }
+}
+
+#[test]
+fn the_wait_after_gaining_quorum_does_not_resume_once_all_nodes_were_present() {
+    let mut cluster = lone_node("");
+    cluster.wait(30_000);
+    cluster.hung.clear();
+    cluster.form(&[1, 2, 3].map(NodeId));
+    cluster.wait(500);
+
+    cluster.form(&[1, 2].map(NodeId));
+    cluster.wait(100);
+    assert!(cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n3"));
 }
