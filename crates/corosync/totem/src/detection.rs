@@ -161,16 +161,36 @@ impl Totem {
         }
     }
 
-    /// The local process was paused, so the silence of the other nodes proves nothing.
-    pub(crate) fn excuse_silence(&mut self) {
+    /// The short timeouts start over after a pause of the local process. The full ones do not: a node that is cut off must
+    /// notice so in time for its watchdog, and for a fence race.
+    pub(crate) fn review_timeouts_after_pause(&mut self) {
         self.detector.resumed_at = self.now;
 
-        // The full timeouts do not start over: the others rely on a node that is cut off noticing so in time for its watchdog.
+        let is_token_overdue = self.timers.deadline(Timer::Token).is_some_and(|at| at <= self.now);
         if self.takes_shortcuts() {
-            self.detector.heard.values_mut().for_each(|at| *at = self.now);
-            self.detector.round_began = self.now;
+            self.restart_timeouts();
+        } else if is_token_overdue && self.state() == State::Operational {
+            // A token that was queued during the pause would otherwise restart the timer.
+            self.timers.stop(Timer::Token);
+            self.give_up_token();
         }
         self.update_consensus_timer();
+    }
+
+    fn restart_timeouts(&mut self) {
+        let token = self.token_timeout();
+        for (timer, after) in [(Timer::Token, token), (Timer::Warning, self.token_warning().unwrap_or(token))]
+        {
+            if self.timers.is_running(timer) {
+                self.timers.start(timer, self.now, after);
+            }
+        }
+
+        for heard_at in self.detector.heard.values_mut() {
+            *heard_at = self.now;
+        }
+        self.last_token_at = self.now;
+        self.detector.round_began = self.now;
     }
 
     /// Begins an attempt to reach consensus. The last token visit has shown that `token_holders` were alive.
@@ -228,8 +248,8 @@ impl Totem {
     fn full_verdict_at(&self) -> Instant {
         let timing = &self.config.timing;
         let began = self.detector.round_began;
-        let verdict =
-            began.after(timing.consensus).max(self.detector.resumed_at.after(self.confirmation_time()));
+        let time_to_answer = timing.short_consensus.min(timing.consensus);
+        let verdict = began.after(timing.consensus).max(self.detector.resumed_at.after(time_to_answer));
         if !self.has_only_relevo_peers() {
             return verdict;
         }

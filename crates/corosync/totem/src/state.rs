@@ -128,9 +128,8 @@ impl Totem {
         totem
     }
 
-    /// Must be called first after every wait, before packets are passed in. After a stall of this process, all expired
-    /// failure timers restart, and membership packets with the same `now` as this call are dropped as stale. Returns the
-    /// length of the stall, if any.
+    /// Must be called first after every wait, before packets are passed in. After a stall of this process, membership
+    /// packets with the same `now` as this call are dropped as stale. Returns the length of the stall, if any.
     pub fn handle_wakeup(&mut self, now: Instant) -> Option<Duration> {
         self.now = now;
         let gap = now.since(self.last_wakeup);
@@ -144,16 +143,8 @@ impl Totem {
         let text =
             format!("Process pause detected for {} ms, flushing membership messages.", gap.as_millis());
         self.output.note(Level::Notice, text);
-        let token = self.token_timeout();
-        let again = [(Timer::Token, token), (Timer::Warning, self.token_warning().unwrap_or(token))];
-        for (timer, after) in again {
-            if self.timers.is_running(timer) {
-                self.timers.start(timer, now, after);
-            }
-        }
-        self.excuse_silence();
+        self.review_timeouts_after_pause();
         self.note_stall(gap);
-        self.last_token_at = now;
         self.restart_pause_timer();
         if gap > self.token_timeout() {
             self.woke_at = Some(now);

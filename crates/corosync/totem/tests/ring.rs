@@ -377,6 +377,30 @@ fn a_node_rejoins_immediately_after_a_long_stall_and_knows_why() {
     assert!(net.logs[&NodeId(3)].after_pause && !net.logs[&NodeId(1)].after_pause);
 }
 
+/// Corosync 3.1.7 finds its token overdue when it resumes, and then waits only for the consensus timeout of 3.6 s.
+#[test]
+fn a_pause_does_not_restart_the_full_token_timeout() {
+    let ids = [1, 2].map(NodeId);
+    for paused in ids {
+        let mut net = Net::new(&ids);
+        for node in net.nodes.values_mut() {
+            node.permit(totem::Shortcuts::Forbidden);
+        }
+        net.run(Duration::from_millis(1500));
+
+        net.asleep.insert(paused, Vec::new());
+        net.run(Duration::from_millis(500));
+        net.cut_off(paused);
+        net.run(Duration::from_millis(3500));
+        net.wake(paused);
+
+        net.run(Duration::from_millis(3500));
+        assert_eq!(net.logs[&paused].members, ids);
+        net.run(Duration::from_millis(200));
+        assert_eq!(net.logs[&paused].members, [paused]);
+    }
+}
+
 #[test]
 fn nodes_that_stall_together_stay_in_one_ring() {
     for skew_ms in [0, 1, 30, 200] {
