@@ -17,7 +17,7 @@ mod sync;
 mod votequorum;
 mod wire;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::NodeId;
 use bytes::Bytes;
@@ -81,6 +81,7 @@ pub struct Services {
     votequorum: Option<votequorum::VoteQuorum>,
     out: VecDeque<Output>,
     members: Vec<NodeId>,
+    silent_nodes: BTreeSet<NodeId>,
     /// A barrier waits for the quorum device.
     holds_barrier: bool,
     backlogged: bool,
@@ -115,6 +116,7 @@ impl Services {
             votequorum: None,
             out: VecDeque::new(),
             members: Vec::new(),
+            silent_nodes: BTreeSet::new(),
             holds_barrier: false,
             backlogged: false,
             deferred: VecDeque::new(),
@@ -200,6 +202,12 @@ impl Services {
         self.cpg.last_peer_message()
     }
 
+    /// The former members that stopped answering, as opposed to leaving the ring.
+    #[must_use]
+    pub fn silent_nodes(&self) -> &BTreeSet<NodeId> {
+        &self.silent_nodes
+    }
+
     /// Whether the members agree on the short timeouts.
     #[must_use]
     pub fn agreement(&self) -> Agreement {
@@ -240,6 +248,9 @@ impl Services {
         self.cpg.note_departures(&configuration);
         for id in &configuration.left {
             self.map.set(&format!("runtime.members.{id}.status"), "left");
+            if !configuration.hosts_up.contains(id) {
+                self.silent_nodes.insert(*id);
+            }
         }
         if configuration.transitional {
             self.cpg.sync_abort();
@@ -247,6 +258,7 @@ impl Services {
             return;
         }
         for id in &configuration.joined {
+            self.silent_nodes.remove(id);
             self.record_joined(*id);
         }
         self.members.clone_from(&configuration.members);

@@ -134,6 +134,9 @@ pub fn collect(node: &Node, counters: Counters, now: Instant) -> BTreeMap<String
     for (node, stall) in ring.longest_stalls() {
         put(&format!("relevo.node{node}.longest_stall_ms"), Value::from(ms(stall)));
     }
+    for node in node.engine.silent_nodes() {
+        put(&format!("relevo.node{node}.fell_silent"), Value::from(1_u8));
+    }
     put("relevo.interruption_ms", Value::from(ms(ring.interruption())));
     if let Some(at) = node.engine.last_peer_message() {
         put("relevo.since_peer_message_ms", Value::from(ms(now.since(at))));

@@ -61,6 +61,8 @@ pub enum Input {
     Nodes(Vec<(NodeId, String)>),
     /// Whether Corosync's `two_node` is in effect, so that each node keeps quorum without the other.
     TwoNode(bool),
+    /// A member that has never joined is missing from the next [`Input::Membership`], and did not leave the ring cleanly.
+    FellSilent(NodeId),
     /// Corosync's membership and quorum state.
     Membership {
         members: Vec<NodeId>,

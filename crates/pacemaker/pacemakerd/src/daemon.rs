@@ -509,6 +509,7 @@ impl Daemon {
                 Ok(Some(QuorumEvent::State { quorate, members, ring_sequence })) => {
                     self.new_ring = Some(ring_sequence);
                     self.note_members(&members);
+                    self.note_silent_nodes(&members);
                     self.handle_input(Input::Membership { members, quorate });
                     self.pump();
                 }

@@ -66,10 +66,13 @@ pub fn members_of_ring(sequence: u64) -> Option<usize> {
 
 /// Whether Corosync confirms that no other node has sent a group message since this time. Upstream's cannot.
 pub fn have_peers_been_silent(since_ms: u64) -> bool {
-    let statistics = Cmap::open_map(corosync_client::Map::Statistics);
-    let value = statistics.and_then(|mut map| map.find("stats.relevo.since_peer_message_ms"));
-    let silence_ms = value.ok().flatten().and_then(|value| value.as_u64());
+    let silence_ms = statistic("stats.relevo.since_peer_message_ms");
     silence_ms.is_some_and(|ms| ms > sys::clock::monotonic_ms().saturating_sub(since_ms))
+}
+
+fn statistic(key: &str) -> Option<u64> {
+    let mut statistics = Cmap::open_map(corosync_client::Map::Statistics).ok()?;
+    statistics.find(key).ok()??.as_u64()
 }
 
 /// The nodes' cluster communication addresses.
@@ -144,6 +147,15 @@ impl Daemon {
             self.learn_at_ms = Some(sys::clock::monotonic_ms() + LEARN_AFTER_MS);
         } else {
             self.learn_nodes();
+        }
+    }
+
+    /// No process group reports how a node without a controller has left, so Corosync is asked. Upstream's cannot tell.
+    pub(crate) fn note_silent_nodes(&mut self, members: &[NodeId]) {
+        for id in self.pacemaker.controller().members_that_never_joined() {
+            if !members.contains(&id) && statistic(&format!("stats.relevo.node{id}.fell_silent")).is_some() {
+                self.handle_input(Input::FellSilent(id));
+            }
         }
     }
 

@@ -63,12 +63,26 @@ impl Controller {
         }
     }
 
+    /// The members of the ring that are taken to run nothing only because they were never seen to join.
+    pub fn members_that_never_joined(&self) -> Vec<NodeId> {
+        let members = self.cx.peers.all().filter(|peer| peer.is_member()).map(|peer| peer.id);
+        members.filter(|id| self.cx.account.has_never_joined(*id)).collect()
+    }
+
+    /// One of [`Controller::members_that_never_joined`] has stopped answering. Call before the membership without it.
+    pub fn note_silence(&mut self, id: NodeId) {
+        self.cx.account.set_silent(id, true);
+    }
+
     /// Corosync's membership. Nodes that are not listed are gone.
     pub fn handle_membership(&mut self, env: &Env<'_>, members: &[NodeId], is_quorate: bool) {
         let mut changed = self.cx.peers.set_ring(members, env.now_ms);
         for id in &changed {
             let state = if members.contains(id) { "member" } else { "lost" };
             self.cx.out.log(format!("Node {} state is now {state} | nodeid={id}", self.cx.peers.name(*id)));
+        }
+        for id in members {
+            self.cx.account.set_silent(*id, false);
         }
         self.end_membership_wait();
 

@@ -67,6 +67,9 @@ struct Entry {
     /// When this controller itself last saw the node leave or go down, in ms; 0 if it never has. The standing is not about an
     /// incarnation that had ended before then.
     witnessed_ms: u64,
+    /// It has dropped out of the ring without leaving. Its Pacemaker may have died with resources running before any member
+    /// saw it, and can no longer report them, so "never joined" is no evidence until it is back.
+    is_silent: bool,
 }
 
 /// What is known about each node. Nothing is known about a node without an entry.
@@ -82,7 +85,9 @@ pub(crate) struct Account {
 impl Account {
     /// The evidence that was observed for a node's latest incarnation.
     pub fn evidence(&self, node: impl Into<Node>) -> Option<Evidence> {
-        match self.standing(node)? {
+        let entry = self.entries.get(&node.into())?;
+        match entry.standing {
+            Standing::Down(evidence) if evidence.is_never_joined() && entry.is_silent => None,
             Standing::Down(evidence) => Some(evidence),
             Standing::Seen { .. } | Standing::Joined | Standing::Stopping => None,
         }
@@ -102,6 +107,25 @@ impl Account {
     /// Whether a node has joined, and has neither stopped cleanly nor been fenced since.
     pub fn has_joined(&self, node: impl Into<Node>) -> bool {
         matches!(self.standing(node), Some(Standing::Joined | Standing::Stopping))
+    }
+
+    pub fn has_never_joined(&self, node: impl Into<Node>) -> bool {
+        match self.standing(node) {
+            Some(Standing::Down(evidence) | Standing::Seen { earlier: Some(evidence) }) => {
+                evidence.is_never_joined()
+            }
+            _ => false,
+        }
+    }
+
+    pub fn is_silent(&self, node: &Node) -> bool {
+        self.entries.get(node).is_some_and(|entry| entry.is_silent)
+    }
+
+    pub fn set_silent(&mut self, node: NodeId, is_silent: bool) {
+        if let Some(entry) = self.entries.get_mut(&node.into()) {
+            entry.is_silent = is_silent;
+        }
     }
 
     /// Whether a node has joined, or a crash has erased what was known about it.
@@ -131,6 +155,7 @@ impl Account {
 
     /// A node's controller has appeared. Evidence for its earlier incarnation would let its new resources run twice.
     pub fn note_arrival(&mut self, node: NodeId, now_ms: u64) {
+        self.set_silent(node, false);
         if !self.has_joined(node) {
             self.set(node, Standing::Seen { earlier: self.evidence(node) }, now_ms);
         }
@@ -143,7 +168,8 @@ impl Account {
     /// A node had joined before this controller started. If only its Corosync is left, it must not pass for a node that has
     /// never run anything.
     pub fn recall_join(&mut self, node: NodeId) {
-        self.entries.insert(node.into(), Entry { standing: Standing::Joined, since_ms: 0, witnessed_ms: 0 });
+        let entry = Entry { standing: Standing::Joined, since_ms: 0, witnessed_ms: 0, is_silent: false };
+        self.entries.insert(node.into(), entry);
     }
 
     /// The previous controller may have seen this node join, so `startup-fencing` applies even if its Corosync runs.
@@ -250,8 +276,9 @@ impl Account {
     fn set(&mut self, node: impl Into<Node>, standing: Standing, since_ms: u64) {
         let node = node.into();
         let witnessed_ms = self.entries.get(&node).map_or(0, |entry| entry.witnessed_ms);
+        let is_silent = self.is_silent(&node);
         self.has_news |= self.standing(&node) != Some(standing);
-        self.entries.insert(node, Entry { standing, since_ms, witnessed_ms });
+        self.entries.insert(node, Entry { standing, since_ms, witnessed_ms, is_silent });
     }
 }
 

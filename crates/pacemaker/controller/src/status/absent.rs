@@ -57,7 +57,8 @@ pub(crate) fn complete_account(cx: &mut Context, env: &Env<'_>) {
         let is_shown_up = if state.is_remote() {
             state.membership().is_present() && !state.was_fenced()
         } else {
-            state.expected() == Some(status::Join::Member)
+            // A silent node is shown as expected only so that the scheduler fences it.
+            state.expected() == Some(status::Join::Member) && !cx.account.is_silent(node)
         };
         if is_shown_up && cx.account.evidence(node).is_none() && !cx.account.has_joined(node) {
             cx.account.note_join(node, env.now_ms);

@@ -50,6 +50,7 @@ impl Pacemaker {
             Input::Disconnected { service, conn } => self.shared.clients.remove(service, conn),
             Input::Request(request) => self.handle_request(now, request),
             Input::Nodes(nodes) => self.know_nodes(&nodes),
+            Input::FellSilent(node) => self.shared.controller.note_silence(node),
             Input::Membership { members, quorate } => self.handle_membership(now, &members, quorate),
             Input::Members { group, members } => self.handle_members(now, group, &members),
             Input::Message { group, node, from, content } => {

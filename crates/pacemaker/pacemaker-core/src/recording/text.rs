@@ -138,6 +138,7 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
             format!("client {} requests from {}: {what}", request.conn, service_name(request.service))
         }
         Input::Nodes(nodes) => format!("the configured nodes are {nodes:?}"),
+        Input::FellSilent(node) => format!("node {node} has fallen silent"),
         Input::Membership { members, quorate } => {
             format!(
                 "the members are {members:?}, {}",

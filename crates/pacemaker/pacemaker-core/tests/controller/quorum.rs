@@ -241,3 +241,21 @@ fn the_wait_after_gaining_quorum_does_not_resume_once_all_nodes_were_present() {
     cluster.wait(100);
     assert!(cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n3"));
 }
+
+#[test]
+fn a_pending_node_that_falls_silent_is_fenced_unless_it_returns_first() {
+    for (next_ring, is_fenced) in [(&[1, 3][..], true), (&[1, 2, 3], false)] {
+        let mut cluster = lone_node("");
+        set_ring(&mut cluster, &[1, 2, 3], true);
+        cluster.wait(30_000);
+
+        cluster.tell(NodeId(1), Input::FellSilent(NodeId(2)));
+        set_ring(&mut cluster, &[1], false);
+        cluster.wait(10_000);
+        set_ring(&mut cluster, next_ring, true);
+        cluster.wait(10_000);
+
+        assert_eq!(cluster.has_noted(NodeId(1), "Requesting fencing (reboot) targeting node n2"), is_fenced);
+        assert_eq!(cluster.labels(NodeId(1)), ["probe"]);
+    }
+}

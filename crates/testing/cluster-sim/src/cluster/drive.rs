@@ -174,12 +174,25 @@ impl Cluster {
         }
     }
 
+    /// The members that have never joined, and that the Corosync of this host has lost.
+    fn silent_nodes(&self, id: NodeId) -> Vec<NodeId> {
+        let pacemaker = self.hosts.get(&id).and_then(|host| host.pacemaker.as_ref());
+        let Some((pacemaker, corosync)) = pacemaker.zip(self.ring.nodes.get(&id)) else { return Vec::new() };
+
+        let mut nodes = pacemaker.controller().members_that_never_joined();
+        nodes.retain(|node| corosync.core.engine.silent_nodes().contains(node));
+        nodes
+    }
+
     fn hear(&mut self, id: NodeId, event: Event) {
         match event {
             Event::Members(group, members) => {
                 self.with(id, Input::Members { group, members });
             }
             Event::Quorum { members, quorate } => {
+                for node in self.silent_nodes(id) {
+                    self.with(id, Input::FellSilent(node));
+                }
                 self.with(id, Input::Membership { members, quorate });
             }
             Event::Message { group, number } => {
