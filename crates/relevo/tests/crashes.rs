@@ -127,10 +127,18 @@ fn history_and_attributes_survive_a_crash_of_any_daemon() {
     for node in NODES {
         c.take(node, "calls");
     }
-    let crashes = ["pacemakerd", "pacemaker-controld", "corosync", "pacemakerd pacemaker-controld"];
-    for (node, daemons) in
-        crashes.map(|daemons| ("nodo1", daemons)).into_iter().chain([("nodo2", "corosync")])
-    {
+    let crashes = [
+        ("nodo1", "pacemakerd"),
+        ("nodo1", "pacemaker-controld"),
+        ("nodo1", "pacemakerd pacemaker-controld"),
+        ("nodo1", "corosync"),
+        ("nodo2", "corosync"),
+    ];
+    for (node, daemons) in crashes {
+        if daemons == "corosync" {
+            c.ok(node, "pcs property set stonith-enabled=false --force");
+            c.settle();
+        }
         c.crash(node, daemons);
         c.settle();
         c.await_monitor(node);
@@ -226,7 +234,7 @@ fn a_slow_action_survives_a_crash_and_its_result_counts() {
     c.ok("nodo1", "echo 'sleep 8; echo still here' >/run/script.db.promote");
     c.ok("nodo1", "pcs resource meta db-clone target-role=");
     c.until("the promotion has begun", |c| c.run("nodo1", "grep promote /run/calls").0 == 0);
-    c.crash("nodo1", "corosync");
+    c.crash("nodo1", "pacemaker-controld");
     c.until("it is promoted", |c| c.exists("nodo1", "promoted.db"));
     c.settle();
     assert_eq!(c.take("nodo1", "calls"), ["db promote"], "{}", c.state());
@@ -261,6 +269,38 @@ fn a_node_that_returns_without_its_state_is_fenced_before_the_takeover() {
     assert!(!c.exists("nodo1", "promoted.db"), "{}", c.state());
     let history = c.ok("nodo2", "cat /run/history");
     assert!(history.contains("reboot of nodo1.example.com successful"), "{history}");
+}
+
+#[test]
+fn with_fencing_a_node_whose_corosync_ends_is_fenced() {
+    let Some(c) = cluster_with_agent("expelled", 2) else { return };
+    c.ok("nodo1", FENCING);
+    c.promote_database();
+    c.take("nodo1", "calls");
+
+    c.ok("nodo1", "corosync-cfgtool -k 2");
+    c.until("the node is fenced", |c| {
+        c.run("nodo1", "stonith_admin -H nodo2.example.com").1.contains("successful")
+    });
+    assert_eq!(c.take("nodo1", "calls"), [""; 0], "{}", c.state());
+}
+
+/// Pacemaker 2.1.5 also leaves the resources running, and continues when Corosync is started.
+#[test]
+fn with_fencing_the_last_node_waits_until_corosync_is_started() {
+    let Some(c) = cluster_with_agent("awaiting", 1) else { return };
+    c.ok("nodo1", FENCING);
+    c.promote_database();
+    c.take("nodo1", "calls");
+
+    c.ok("nodo1", "kill -9 $(pidof corosync)");
+    c.until("Pacemaker waits", |c| c.has_logged("nodo1", "Waiting until Corosync"));
+    assert_ne!(c.run("nodo1", "pidof corosync").0, 0);
+
+    c.ok("nodo1", "pcs cluster start");
+    c.await_monitor("nodo1");
+    c.settle();
+    assert_eq!(c.take("nodo1", "calls"), [""; 0], "{}", c.state());
 }
 
 #[test]

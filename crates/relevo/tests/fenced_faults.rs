@@ -39,7 +39,7 @@ const FAULTS: &[Fault] = &[
     Fault { name: "power-cut-full-disks", strip: "works", happen: full_disks, fencing: Fencing::Always },
     Fault { name: "packet-loss", strip: "works", happen: loss, fencing: Fencing::Maybe },
     Fault { name: "manager-killed", strip: "works", happen: kill_pacemaker, fencing: Fencing::Maybe },
-    Fault { name: "engine-killed", strip: "works", happen: kill_corosync, fencing: Fencing::Maybe },
+    Fault { name: "engine-killed", strip: "works", happen: kill_corosync, fencing: Fencing::Always },
     Fault { name: "all-power-gone", strip: "works", happen: all_power_gone, fencing: Fencing::Maybe },
 ];
 

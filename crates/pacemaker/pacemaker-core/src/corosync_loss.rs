@@ -1,9 +1,10 @@
 //! What the daemon does while Corosync is gone, and if it does not return.
 //!
-//! Resources keep running, and the other nodes wait as they would for a crashed daemon. If Corosync returns in time, the
-//! driver reconnects and starts over. Otherwise the daemon exits and leaves its resources running, as upstream does. There is
-//! one exception: without fencing, the other nodes are about to start the same resources, so they are stopped first. The
-//! daemon then continues alone, and its group messages are looped back.
+//! With fencing, it exits at once and leaves its resources running, as upstream does; the other nodes fence this one.
+//!
+//! Without fencing, they wait as they would for a crashed daemon. If Corosync returns in time, the driver reconnects and
+//! starts over. Otherwise they are about to start the same resources, so those are stopped first. The daemon then continues
+//! alone, and its group messages are looped back.
 
 use std::collections::VecDeque;
 

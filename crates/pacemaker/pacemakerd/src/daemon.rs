@@ -354,7 +354,9 @@ impl Daemon {
             self.remote_links.flush();
             self.cib_server.links.flush();
             if let Some(status) = self.exit {
-                if status != crate::reconnect::COROSYNC_IS_BACK {
+                if ![crate::reconnect::COROSYNC_IS_BACK, crate::reconnect::EXIT_AWAIT_COROSYNC]
+                    .contains(&status)
+                {
                     self.log.notice("pacemakerd", &format!("Shutdown complete | exit status {status}"));
                 }
                 return status;

@@ -1,5 +1,5 @@
-//! Reconnects to Corosync. The core handles the loss itself (`pacemaker_core::Input::CorosyncGone`); the daemon polls for
-//! Corosync, and starts over if it returns in time.
+//! Reconnects to Corosync if fencing is disabled. The core handles the loss itself (`pacemaker_core::Input::CorosyncGone`);
+//! the daemon polls for Corosync, and starts over if it returns in time.
 
 use pacemaker_core::{COROSYNC_WAIT_MS, Input};
 use sys::child::{Output, Spawn};
@@ -12,6 +12,8 @@ use crate::supervisor::recent_failures::WINDOW_MINUTES;
 pub const COROSYNC_IS_BACK: i32 = -1;
 /// Exit status when Corosync did not come back (CRM_EX_DISCONNECT).
 const EXIT_DISCONNECTED: i32 = 102;
+/// Exit status that makes the supervisor wait until somebody else starts Corosync.
+pub const EXIT_AWAIT_COROSYNC: i32 = 75;
 /// Interval between connection attempts, in ms.
 const RECONNECT_INTERVAL_MS: u64 = 20;
 /// How often Corosync is started again within [`WINDOW_MINUTES`]. Each reconnection interrupts the monitors, so a node that
@@ -34,6 +36,10 @@ pub(crate) struct Reconnect {
 }
 
 impl Reconnect {
+    fn never(exit: i32) -> Reconnect {
+        Reconnect { next_attempt_ms: None, exit, may_reconnect: false, check_peers_ms: None, check: None }
+    }
+
     pub fn poll_timeout(&self) -> Option<u64> {
         self.next_attempt_ms
     }
@@ -51,6 +57,12 @@ impl Daemon {
         if self.exit.is_some() || self.orphan.is_some() {
             return;
         }
+        if self.pacemaker.has_fencing() {
+            self.log.error("pacemakerd", &format!("Lost connection to corosync: {error}"));
+            self.disconnect(Reconnect::never(EXIT_AWAIT_COROSYNC));
+            return self.handle_input(Input::CorosyncGone);
+        }
+
         let now_ms = sys::clock::monotonic_ms();
         let losses = self.corosync_losses.note(now_ms);
         let may_reconnect = losses <= RECONNECTS_MAX;
@@ -79,13 +91,7 @@ impl Daemon {
         if self.exit.is_some() || self.orphan.is_some() {
             return;
         }
-        self.disconnect(Reconnect {
-            next_attempt_ms: None,
-            exit,
-            may_reconnect: false,
-            check_peers_ms: None,
-            check: None,
-        });
+        self.disconnect(Reconnect::never(exit));
         self.handle_input(Input::CorosyncLost);
     }
 

@@ -4,6 +4,7 @@ use base::NodeId;
 
 use super::Controller;
 use crate::active::has_stopped_everything;
+use crate::fencing::has_fencing;
 use crate::isolation::{FinalStop, delay_takeover};
 use crate::membership::{Departure, Join, Processes, Quorum, names};
 use crate::status::{facts, node_states};
@@ -84,6 +85,7 @@ impl Controller {
         for id in members {
             self.cx.account.set_silent(*id, false);
         }
+        self.end_waits_for_lost_nodes(env);
         self.end_membership_wait();
 
         if is_quorate != self.is_quorate() {
@@ -118,6 +120,15 @@ impl Controller {
             }
             self.cx.out.write_root(&[("have-quorum", self.cx.quorum.attribute())]);
             self.request_transition("Quorum changed");
+        }
+    }
+
+    /// With fencing, a node outside the ring is not waited for: it may be fencing this one meanwhile.
+    fn end_waits_for_lost_nodes(&mut self, env: &Env<'_>) {
+        for id in self.cx.peers.awaited_outside_ring() {
+            if has_fencing(&env.options()) {
+                self.cx.peers.stop_waiting_for(id);
+            }
         }
     }
 
@@ -161,6 +172,7 @@ impl Controller {
         for id in &left {
             self.note_departure(env, *id, processes);
         }
+        self.end_waits_for_lost_nodes(env);
 
         // Quorum is recalculated only with the new membership. Until then, a minority would act as if it had quorum.
         if processes.dead.iter().any(|id| self.cx.peers.is_member(*id)) {

@@ -76,7 +76,7 @@ pub(crate) enum Departure {
     ControllerExit,
     /// Corosync has exited, and the host answers.
     CorosyncExit,
-    /// The node continued without this one. In a two-node cluster, a quick restart of Corosync looks the same.
+    /// The node continued without this one.
     AfterOwnPause,
     /// The node does not answer.
     Silence,
@@ -356,6 +356,11 @@ impl Peers {
         if peer.is_restarting() {
             peer.presence = Presence::Absent;
         }
+    }
+
+    /// The nodes outside the ring that are waited for.
+    pub fn awaited_outside_ring(&self) -> Vec<NodeId> {
+        self.all().filter(|peer| peer.is_restarting() && !peer.is_in_ring).map(|peer| peer.id).collect()
     }
 
     /// The earliest deadline for a controller to return.

@@ -4,7 +4,8 @@
 //! ([`Peer::is_restarting`]). What happens then depends on what the node still knows:
 //!
 //! - With its history and transient attributes, it joins, and the actions that it is still running stay in flight.
-//! - Without them, or after too many exits, it is kept out for one transition, which fences it as upstream would have.
+//! - Without them, after too many exits, or if its Corosync has exited, it is kept out for one transition, which fences it
+//!   as upstream would have.
 //! - If it joins although the state of some resources is unknown, they are probed before anything else happens.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,24 +26,17 @@ use crate::transition::{Action, Graph, Kind};
 /// pauses all transitions, so a node that keeps failing would prevent any recovery.
 const FORGIVEN_EXITS_MAX: usize = 3;
 const FORGIVENESS_WINDOW_MS: u64 = 5 * 60_000;
-/// For how long after one more exit a node may not join unfenced, in ms. A member needs this limit, because it does not learn
+/// For how long after an unforgiven exit a node may not join unfenced, in ms. A member needs this limit, because it does not learn
 /// that the DC has admitted the node after all.
 const BARRED_MS: u64 = 20_000;
-
-/// A controller that has exited and has not completed its join again.
-#[derive(Debug, Clone, Copy)]
-struct Awaited {
-    until_ms: u64,
-    /// Its Corosync has exited too. Upstream always fences such a node.
-    lost_corosync: bool,
-}
 
 /// The nodes that are returning.
 #[derive(Debug, Default)]
 pub(crate) struct Returns {
     /// The last DC that this node has lost.
     former_dc: Option<NodeId>,
-    awaited: BTreeMap<NodeId, Awaited>,
+    /// Controllers that have exited and have not completed their join again, and until when they may, in ms.
+    awaited: BTreeMap<NodeId, u64>,
     /// The times of each node's latest unexpected exits, in ms.
     exits_ms: BTreeMap<NodeId, Vec<u64>>,
     barred_until_ms: BTreeMap<NodeId, u64>,
@@ -60,21 +54,18 @@ impl Returns {
         self.unprobed.insert(id);
         let Some(until_ms) = cx.peers.get(id).and_then(Peer::returns_by_ms) else { return };
 
-        // A pause of this node is not the peer's fault, but in a pair it cannot be told from a restart of the peer's Corosync.
-        // Without fencing it may also be due to a short token timeout, which upstream would not have used.
-        let is_counted =
-            how != Departure::AfterOwnPause || (cx.config.nodes.len() == 2 && has_fencing(&env.options()));
-        if !is_counted || self.forgive(id, env.now_ms) {
-            self.awaited.insert(id, Awaited { until_ms, lost_corosync: how == Departure::CorosyncExit });
+        let cause = if how == Departure::CorosyncExit && has_fencing(&env.options()) {
+            "has lost its Corosync".to_string()
+        } else if how == Departure::AfterOwnPause || self.forgive(id, env.now_ms) {
+            // A pause of this node is not the peer's fault, so it is not counted.
+            self.awaited.insert(id, until_ms);
             return;
-        }
+        } else {
+            let minutes = FORGIVENESS_WINDOW_MS / 60_000;
+            format!("has left unexpectedly more than {FORGIVEN_EXITS_MAX} times in {minutes} minutes")
+        };
 
-        let name = cx.peers.name(id);
-        let minutes = FORGIVENESS_WINDOW_MS / 60_000;
-        let text = format!(
-            "{name} has left unexpectedly more than {FORGIVEN_EXITS_MAX} times in {minutes} minutes: treating it as lost"
-        );
-        cx.out.log_at(Level::Warning, text);
+        cx.out.log_at(Level::Warning, format!("{} {cause}: treating it as lost", cx.peers.name(id)));
         cx.peers.stop_waiting_for(id);
         self.awaited.remove(&id);
         self.barred_until_ms.insert(id, env.now_ms + BARRED_MS);
@@ -130,15 +121,14 @@ impl Returns {
         }
 
         let is_barred = self.barred_until_ms.remove(&id).is_some_and(|until_ms| env.now_ms < until_ms);
-        let lacks_state =
-            self.awaited.get(&id).is_some_and(|awaited| !has_state.unwrap_or(!awaited.lost_corosync));
+        let lacks_state = self.is_awaited(id) && has_state == Some(false);
         if !(is_barred || lacks_state) || !has_fencing(&env.options()) {
             return false;
         }
 
         let name = cx.peers.name(id);
         let how = if is_barred {
-            "after too many failures"
+            "after a failure that requires fencing"
         } else {
             "without its resource history and transient attributes"
         };
@@ -174,10 +164,10 @@ impl Returns {
         self.excluded.retain(|id| is_dc && peers.is_running(*id));
         self.busy_until_ms.retain(|id, until_ms| is_dc && peers.is_running(*id) && now_ms < *until_ms);
 
-        let given_up = self.awaited.extract_if(.., |id, awaited| {
+        let given_up = self.awaited.extract_if(.., |id, until_ms| {
             let Some(peer) = peers.get(*id) else { return true };
             // A member may yet become the DC that the other node joins.
-            let may_join = if is_dc { peer.join() != Join::None } else { now_ms < awaited.until_ms };
+            let may_join = if is_dc { peer.join() != Join::None } else { now_ms < *until_ms };
             let is_joining = peer.is_running() && may_join;
             !peer.is_restarting() && !is_joining
         });

@@ -102,6 +102,11 @@ impl Pacemaker {
         self.alone.as_ref().is_some_and(|alone| !alone.is_waiting())
     }
 
+    /// Whether fencing is enabled.
+    pub fn has_fencing(&self) -> bool {
+        env!(self.shared).options().is_on("fencing-enabled")
+    }
+
     pub(super) fn handle_corosync_gone(&mut self, now: Now) {
         self.begin(now);
         self.shared.outbox.results().forget_sent();
@@ -109,6 +114,9 @@ impl Pacemaker {
         if self.alone.is_none() {
             self.restart.hold_results();
             self.alone = Some(CorosyncLoss::waiting_from(now.ms));
+            if self.has_fencing() {
+                self.end_wait_for_corosync();
+            }
         }
     }
 
@@ -125,7 +133,7 @@ impl Pacemaker {
         let knows_members = self.shared.controller.role() != Role::Starting;
         if self.shared.controller.is_shutting_down() || self.restart.wants_shutdown() {
             None
-        } else if env!(self.shared).options().is_on("fencing-enabled") {
+        } else if self.has_fencing() {
             Some("no other node starts them before this one is fenced")
         } else if !self
             .shared
@@ -142,14 +150,13 @@ impl Pacemaker {
         }
     }
 
-    /// Corosync has not returned in time.
+    /// Corosync has not returned in time, or is not waited for.
     pub(super) fn end_wait_for_corosync(&mut self) {
         let Some(reason) = self.reason_to_leave_resources() else {
-            self.shared.log.notice("pacemaker-controld", "Corosync did not return in time");
             return self.handle_corosync_lost(self.shared.now);
         };
         let text = format!(
-            "Corosync did not return in time: exiting. Resources keep running without being monitored, because \
+            "Corosync is not running: exiting. Resources keep running without being monitored, because \
              {reason}. To continue, run: pcs cluster start"
         );
         self.shared.log.error("pacemaker-controld", &text);

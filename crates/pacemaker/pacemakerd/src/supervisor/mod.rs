@@ -18,9 +18,10 @@ use pacemaker_core::HandshakeEnd;
 use runner::process::{Handle, OWN_PROGRAM, Process};
 use rustix::process::Signal;
 use sys::child::ChildExit;
-use sys::poll::{Interest, Poller};
+use sys::poll::{Interest, Poller, wait_one};
 
 use crate::log::Log;
+use crate::reconnect::EXIT_AWAIT_COROSYNC;
 use crate::settings::Settings;
 use crate::signals::Signals;
 use crate::supervisor::heartbeat::Beat;
@@ -176,6 +177,12 @@ impl Supervisor {
 
             let pulse = self.watch(&controller)?;
             let exit = controller.handle.reap();
+            if let Some(Beat { exit: Some(EXIT_AWAIT_COROSYNC), is_stopping, .. }) = controller.beat() {
+                if is_stopping || self.wants_shutdown || !self.await_corosync()? {
+                    return Ok(EXIT_FATAL);
+                }
+                continue;
+            }
             if let Some(Beat { exit: Some(status), is_dismissed, .. }) = controller.beat() {
                 let is_earlier_shutdown = was_stopping || (inherits_shutdown && is_dismissed);
                 if !is_earlier_shutdown || status != 0 || self.wants_shutdown {
@@ -220,6 +227,21 @@ impl Supervisor {
                 std::thread::sleep(RESTART_PAUSE);
             }
             self.log.notice(NAME, "Respawning pacemaker-controld subdaemon after unexpected exit");
+        }
+    }
+
+    /// Waits until Corosync runs again; returns false if a shutdown is requested first. If this process exited instead, the
+    /// service manager would restart it, and Corosync with it.
+    fn await_corosync(&self) -> io::Result<bool> {
+        self.log.notice(NAME, "Waiting until Corosync is started again");
+        loop {
+            wait_one(&self.signals, Interest::READ, Some(CHECK_INTERVAL))?;
+            if self.signals.next_shutdown().is_some() {
+                return Ok(false);
+            }
+            if corosync_client::Cpg::open().is_ok() {
+                return Ok(true);
+            }
         }
     }
 
