@@ -158,6 +158,10 @@ impl Controller {
         };
 
         if !self.transitions.is_wanted() {
+            if self.cx.timers.is_set(Timer::DeferredTransition) {
+                return;
+            }
+
             // Nothing is left to do, so the excluded nodes could not or need not be fenced. Upstream lets them join too.
             for id in self.returns.admit_all() {
                 self.integration.offer(&mut self.cx, env, id);
