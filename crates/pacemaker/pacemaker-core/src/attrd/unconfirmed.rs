@@ -142,7 +142,8 @@ impl Attrd {
 
     /// Removes the mark of an own value. Returns the entries that tell the other nodes, which may have the restored value.
     pub(super) fn confirm(&mut self, context: &Context<'_>, name: &str) -> Vec<Update> {
-        let removal = mark_removal(context, name);
+        // Pacemaker ignores a table entry without a delay, and would keep the mark in the CIB.
+        let removal = Update { delay_ms: Some(0), ..mark_removal(context, name) };
         self.apply(context, context.name, &removal, Source::Owner);
         self.table
             .entries_of(name)

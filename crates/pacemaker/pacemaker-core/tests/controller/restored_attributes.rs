@@ -105,3 +105,15 @@ fn after_a_crash_of_all_nodes_only_what_another_node_has_set_is_in_doubt() {
         assert_eq!(was_promoted(&cluster, STANDBY), !is_barred);
     }
 }
+
+/// Pacemaker 2.1.5 rejects any other entry: "peer did not specify value for delay".
+#[test]
+fn each_entry_that_removes_a_mark_has_a_delay() {
+    let mut cluster = database();
+    cluster.loses = |_, text| {
+        let mut entries = text.split("<attrd_add_value_xml").skip(1);
+        entries.any(|entry| !entry.contains("attr_dampening"))
+    };
+    restart(&mut cluster, &ALL, &ALL);
+    assert!(!cluster.cib(PRIMARY).contains("#unconfirmed"));
+}
