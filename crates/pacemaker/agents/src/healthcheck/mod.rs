@@ -201,9 +201,8 @@ fn stop(process: &Process, parameters: &Parameters) -> io::Result<()> {
     // attribute manager may fail it.
     let (done, finished) = std::sync::mpsc::channel();
     let id = id.to_string();
-    std::thread::spawn(move || {
-        done.send(Manager::default().send(&Verdict::default().changes(&id, None)).is_ok())
-    });
+    let _ = std::thread::Builder::new()
+        .spawn(move || done.send(Manager::default().send(&Verdict::default().changes(&id, None)).is_ok()));
     let _ = finished.recv_timeout(WITHDRAW_TIMEOUT);
     Ok(())
 }

@@ -20,8 +20,9 @@ const MAC_BYTES: usize = 6;
 pub fn announce_in_background(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
     let Some(sender) = Sender::open(link, ip.is_ipv4()).filter(|_| count > 0) else { return };
     sender.send(ip);
-    // Closing a packet socket blocks for many milliseconds, so the thread does that too.
-    std::thread::spawn(move || sender.repeat(ip, count - 1, interval));
+    // Closing a packet socket blocks for many milliseconds, so the thread does that too. On a host without free
+    // processes, the first announcement has to suffice.
+    let _ = std::thread::Builder::new().spawn(move || sender.repeat(ip, count - 1, interval));
 }
 
 pub(crate) fn announce_once(link: &Link, addresses: &[IpAddr]) {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use base::iso8601::Zone;
 use event_log::incident::legacy;
-use event_log::notification::{Attempt, Target};
+use event_log::notification::{Attempt, Due, Target};
 use event_log::{Entry, Mask};
 use health::incidents::{Incidents, Now, Output, Partition};
 use health::{Facts, Health};
@@ -251,16 +251,24 @@ impl Worker {
                     self.announcer.send_incidents(serde_json::to_string(&update).unwrap_or_default())
                 }
                 Output::Announce(entry) => self.announcer.announce(*entry),
-                Output::Deliver(due) => {
-                    let inbox = self.inbox.clone();
-                    let log = self.log.clone();
-                    // Each target has at most one attempt at a time, and a slow one must not hold up the others.
-                    std::thread::spawn(move || {
-                        let attempt = Box::new(notifier::deliver(&due, &log));
-                        let _ = inbox.0.send((now(), Input::Attempted(attempt)));
-                    });
-                }
+                Output::Deliver(due) => self.deliver(*due),
             }
+        }
+    }
+
+    /// Each target has at most one attempt at a time, and a slow one must not hold up the others.
+    fn deliver(&mut self, due: Due) {
+        let mut unsent = due.attempt();
+        let inbox = self.inbox.clone();
+        let log = self.log.clone();
+        let started = std::thread::Builder::new().spawn(move || {
+            let attempt = Box::new(notifier::deliver(&due, &log));
+            let _ = inbox.0.send((now(), Input::Attempted(attempt)));
+        });
+
+        if let Err(error) = started {
+            unsent.failure = Some(format!("cannot start a thread: {error}"));
+            self.incidents.handle_attempt(now(), unsent);
         }
     }
 }
