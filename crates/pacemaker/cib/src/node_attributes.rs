@@ -10,13 +10,15 @@ const SECTIONS: [&str; 2] = ["nodes", "status"];
 const NODE_PATHS: [&str; 2] = ["/cib/configuration/nodes", "/cib/status/node_state"];
 /// The elements that hold a node's attributes.
 const SETS: [&str; 3] = ["instance_attributes", "utilization", "transient_attributes"];
+/// SAP HANA's hooks keep the attributes of a whole site here, and the primary commits nothing while they wait.
+const SITE_ATTRIBUTES: &str = "/cib/configuration/crm_config/cluster_property_set[@id='SAPHanaSR']";
 
 /// Whether a request sets or deletes node attributes, and changes nothing else.
 ///
 /// The effect decides, because tools express the same change as an update, a patch or a whole new CIB.
 pub fn writes_only_node_attributes(cib: &Document, request: &Request<'_>) -> bool {
     let section = request.section.filter(|_| request.options & options::XPATH == 0);
-    if matches!(section, Some("resources" | "constraints" | "crm_config")) {
+    if matches!(section, Some("resources" | "constraints")) {
         return false;
     }
 
@@ -35,6 +37,10 @@ pub fn writes_only_node_attributes(cib: &Document, request: &Request<'_>) -> boo
 
 fn is_attribute_change(change: Element<'_>) -> bool {
     let path = change.attr("path").unwrap_or("");
+    if path.starts_with(SITE_ATTRIBUTES) {
+        return true;
+    }
+
     let mut names = path.split('/').filter_map(|step| step.split('[').next());
     let is_in_set = names.any(|name| SETS.contains(&name));
 

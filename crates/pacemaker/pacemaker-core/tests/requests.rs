@@ -150,6 +150,10 @@ fn only_agents_and_node_attributes_are_acknowledged_before_the_disk() {
     const ATTRIBUTE: &str = "<node id='1'><instance_attributes id='s'><nvpair id='a' name='a' value='1'/>\
         </instance_attributes></node>";
     let property = |value| format!("<nvpair id='acl' value='{value}'/>");
+    let site = |state| {
+        let pair = format!("<nvpair id='hook' name='hana_ha1_site_srHook_b' value='{state}'/>");
+        format!("<cluster_property_set id='SAPHanaSR'>{pair}</cluster_property_set>")
+    };
     let both = format!(
         "<configuration><nodes>{ATTRIBUTE}</nodes><resources><primitive id='shown' description='x'/></resources>\
          </configuration>"
@@ -160,6 +164,8 @@ fn only_agents_and_node_attributes_are_acknowledged_before_the_disk() {
         (Operation::Modify, "crm_config", property("yes"), false, false),
         (Operation::Modify, "crm_config", property("yes"), false, false),
         (Operation::Modify, "crm_config", property("on"), true, true),
+        (Operation::Create, "crm_config", site("SOK"), true, true),
+        (Operation::Modify, "crm_config", site("SFAIL"), false, true),
         (Operation::Modify, "nodes", ATTRIBUTE.into(), false, true),
         (Operation::Modify, "nodes", ATTRIBUTE.into(), false, true),
         (Operation::Modify, "configuration", "<nvpair id='a' value='2'/>".into(), false, true),

@@ -2,8 +2,9 @@
 
 use std::fs;
 
-/// Every agent has this variable, and passes it on to the programs that it runs.
-const AGENT_VARIABLE: &[u8] = b"PCMK_service=";
+/// Every agent has the first variable, and passes it on to the programs that it runs. DRBD's handlers have the second, and
+/// the primary's I/O is suspended while they wait.
+const AGENT_VARIABLES: [&[u8]; 2] = [b"PCMK_service=", b"DRBD_RESOURCE="];
 /// The most ancestors of a client that are examined.
 const ANCESTORS_MAX: usize = 64;
 
@@ -26,8 +27,8 @@ fn parent_of(pid: u32) -> Option<u32> {
 }
 
 fn has_agent_environment(pid: u32) -> bool {
-    fs::read(format!("/proc/{pid}/environ"))
-        .is_ok_and(|all| all.split(|byte| *byte == 0).any(|entry| entry.starts_with(AGENT_VARIABLE)))
+    let is_mark = |entry: &[u8]| AGENT_VARIABLES.iter().any(|variable| entry.starts_with(variable));
+    fs::read(format!("/proc/{pid}/environ")).is_ok_and(|all| all.split(|byte| *byte == 0).any(is_mark))
 }
 
 #[cfg(test)]
@@ -39,7 +40,9 @@ mod tests {
 
     #[test]
     fn a_tool_is_recognised_by_its_ancestry_or_its_environment() {
-        for (prefix, has_variable) in [("env -i", false), ("PCMK_service=pacemaker-execd", true)] {
+        for (prefix, has_variable) in
+            [("env -i", false), ("PCMK_service=pacemaker-execd", true), ("DRBD_RESOURCE=r0", true)]
+        {
             let script = format!("{prefix} /bin/sh -c 'echo $$; read line'; true");
             let mut shell = Command::new("/bin/sh");
             let mut agent =
