@@ -23,7 +23,7 @@ take() {
     (
         exec 9>"$ledger/held/$1.$node" 8>&-
         flock 9
-        setsid sh -c 'echo $$ >&9; exec sleep infinity' &
+        setsid sh -c "echo \$\$ >&9; exec ${OCF_RESKEY_command:-sleep infinity}" &
     ) </dev/null >/dev/null 2>&1
     note takes "$1"
     [ "$1" = db ] && return
@@ -53,10 +53,20 @@ promotion_score() {
     fi
 }
 
+# Database agents keep the state of replication in permanent node attributes.
+record_position() {
+    [ "$name" = db ] && [ -e "$ledger/orders/attributes" ] || return
+    SECONDS=0
+    crm_attribute --node "$node" --lifetime forever --name position --update "$EPOCHREALTIME" || note cannot write its attribute
+    [ $SECONDS -lt 3 ] || note waited $SECONDS s for its attribute
+}
+
 case $action in
 meta-data)
     echo '<resource-agent name="Service" version="1"><version>1.0</version><shortdesc lang="en">Ledger</shortdesc>'
-    echo '<parameters><parameter name="setting"><content type="string"/></parameter></parameters><actions>'
+    echo '<parameters>'
+    printf '<parameter name="%s"><content type="string"/></parameter>\n' setting command
+    echo '</parameters><actions>'
     printf '<action name="%s" timeout="20s"/>\n' start stop monitor promote demote notify migrate_to migrate_from meta-data
     echo '</actions></resource-agent>'
     exit 0
@@ -71,7 +81,9 @@ monitor)
     if [ "${OCF_RESKEY_CRM_meta_interval:-0}" = 0 ]; then
         note probes "$name"
     else
-        : >"$ledger/monitored/$name.$node"
+        stamp=$ledger/monitored/$name.$node
+        [ -s "$stamp" ] && note failed the previous monitor of "$name"
+        echo running >"$stamp"
     fi
     ;;
 esac
@@ -108,11 +120,16 @@ stop)
     ;;
 monitor)
     is_held "$name" || exit $NOT_RUNNING
+    record_position
     if [ "$name" = db ] && is_held primary; then
         promotion_score --update 10
-        exit $RUNNING_PROMOTED
+        status=$RUNNING_PROMOTED
+    else
+        promotion_score --update 5
+        status=0
     fi
-    promotion_score --update 5
+    : >"${stamp:-/dev/null}"
+    exit $status
     ;;
 esac
 exit 0

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
 
-from . import administration
+from . import administration, standby
 from .cluster import Cluster
 from .configuration import Setup, Topology
 from .judge import NO_EFFECT, Judge, Outcome, Verdict
@@ -36,6 +36,11 @@ SELF_TESTS = (
     ("0 0 sabotage dc degraded; 5 0 crash app app", 28, {Verdict.MISREPORTED}),
     ("0 lasting strip dc jammed; 1 lasting host app freeze thaw", 5, {Verdict.STALLED}),
 )
+STANDBY_SELF_TESTS = (
+    ("0 0 fence active", 5, {Verdict.FENCED}),
+    ("0 8 fail active db monitor", 5, {Verdict.INTERRUPTED}),
+    ("0 2 crash active app", 5, {Verdict.UNSERVED}),
+)
 
 
 @dataclass(frozen=True)
@@ -50,7 +55,8 @@ class Run:
         """Plays labelled plans on one new cluster, so that history and leaks add up, until the first verdict."""
         outcomes = []
         with Cluster(self.program, self.setup) as cluster:
-            judge = Judge(cluster, self.patience_s)
+            judge_type = standby.StandbyJudge if self.setup.spares_active_node else Judge
+            judge = judge_type(cluster, self.patience_s)
             start = judge.await_start()
             if start.verdicts:
                 self._preserve(cluster, "start", start)
@@ -85,12 +91,13 @@ class Run:
 
 def explore(run: Run, seed: int, seconds: float, allowed: list[str]) -> bool:
     deadline = time.monotonic() + seconds
+    choose_plan = standby.random_plan if run.setup.spares_active_node else random_plan
 
     def random_rounds() -> Iterator[tuple[str, Plan]]:
         number = 1
         while number == 1 or time.monotonic() < deadline:
             label = f"{seed}.{number}"
-            yield label, random_plan(Random(label), run.setup, allowed)
+            yield label, choose_plan(Random(label), run.setup, allowed)
             number += 1
 
     rounds = random_rounds()
@@ -118,9 +125,10 @@ def replay(run: Run, plans: list[Plan], minimises: bool) -> bool:
 
 def self_test(run: Run) -> bool:
     noticed: set[Verdict] = set()
-    for text, patience_s, expected in SELF_TESTS:
-        case = Run(run.program, Setup(), patience_s, run.logs / "self-test", keeps_failed_lab=False)
-        noticed |= expected & case.verdicts([parse(text)])
+    for setup, tests in ((Setup(), SELF_TESTS), (Setup(spares_active_node=True), STANDBY_SELF_TESTS)):
+        for text, patience_s, expected in tests:
+            case = Run(run.program, setup, patience_s, run.logs / "self-test", keeps_failed_lab=False)
+            noticed |= expected & case.verdicts([parse(text)])
 
     print(f"{len(noticed)}/{len(Verdict)} sabotages noticed")
     return noticed == set(Verdict)
@@ -153,6 +161,7 @@ def argument_parser() -> argparse.ArgumentParser:
     add("--seconds", type=float)
     add("--only", metavar="KIND,...", help="the kinds of faults in random plans")
     add("--plan", action="append", default=[], help="play this plan; repeat the option for further rounds")
+    add("--standby", action="store_true", help="give faults only to standbys; the active node must be left alone")
     add("--administration", action="store_true", help="play an administrator's steps on Relevo and on upstream")
     add("--steps", type=int, default=100, help="with --administration: how many random steps to compare")
     add("--minimise", action="store_true", help="drop the steps of the last plan that its verdict does not need")
@@ -164,12 +173,20 @@ def argument_parser() -> argparse.ArgumentParser:
     return parser
 
 
+def known_kinds(setup: Setup) -> list[str]:
+    return standby.choices(setup) if setup.spares_active_node else choices(setup)
+
+
 def check_options(setup: Setup, plans: list[Plan], allowed: list[str]) -> None:
     targets = [*ROLES, *setup.hosts]
+    if setup.spares_active_node:
+        targets = [*standby.ROLES, *setup.hosts]
+        if setup.topology not in (Topology.FENCED, Topology.MIXED):
+            raise ValueError("--standby needs the topology fenced or mixed")
     if any(step.target not in targets for plan in plans for step in plan):
         raise ValueError(f"the target of a step must be one of: {', '.join(targets)}")
-    if not set(allowed) <= set(choices(setup)):
-        raise ValueError(f"with this topology, --only takes: {', '.join(choices(setup))}")
+    if not set(allowed) <= set(known_kinds(setup)):
+        raise ValueError(f"with this topology, --only takes: {', '.join(known_kinds(setup))}")
     if setup.topology == Topology.QDEVICE and setup.node_count % 2:
         raise ValueError("the quorum device needs an even number of nodes")
 
@@ -186,9 +203,16 @@ def check_machine(program: Path, needs_upstream: bool) -> None:
 def main() -> int:
     parser = argument_parser()
     options = parser.parse_args()
-    setup = Setup(options.topology, options.nodes, options.transport, options.upstream, options.corosync != "relevo")
+    setup = Setup(
+        options.topology,
+        options.nodes,
+        options.transport,
+        options.upstream,
+        options.corosync != "relevo",
+        options.standby,
+    )
     run = Run(options.program, setup, options.patience, options.out, options.keep)
-    allowed = options.only.split(",") if options.only else choices(setup)
+    allowed = options.only.split(",") if options.only else known_kinds(setup)
     seconds = 60 * options.minutes if options.seconds is None else options.seconds
     try:
         if options.administration:

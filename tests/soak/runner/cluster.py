@@ -54,6 +54,8 @@ class Cluster(Site):
         self.lab.up(*options)
 
         self._install_agent()
+        if self.setup.spares_active_node:
+            self._install_script("fence.sh", "/usr/sbin/fence_ledger", "/usr/sbin")
         key = os.urandom(256)
         for host in self.setup.hosts:
             self._configure(host, key)
@@ -74,7 +76,7 @@ class Cluster(Site):
         if host != REMOTE:
             (files / "etc/corosync/authkey").write_bytes(key)
             (files / "etc/corosync/authkey").chmod(0o400)
-            (files / "etc/corosync/corosync.conf").write_text(corosync_conf(self.setup))
+            (files / "etc/corosync/corosync.conf").write_text(corosync_conf(self.setup, self.setup.nodes))
             (files / "var-lib/pacemaker/cib/cib.xml").write_text(cib(self.setup))
 
         self._prepare(host, "chown -R hacluster:haclient /var/lib/pacemaker; systemctl disable pcsd")

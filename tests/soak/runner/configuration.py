@@ -11,6 +11,10 @@ ARBITER = "host"
 
 # The first node is fenced this much later, because the nodes of a split pair would otherwise fence each other.
 FENCING_DELAY_S = 5
+# With FENCING_DELAY_S, this is the delay of docs/how-to/fencing.md, which favours the active node of a pair.
+PRIORITY_DELAY_S = 15
+SHARED_DEVICE = "power"
+WEB_SERVER = "/run/relevo/relevo lab __hello"
 
 LOGGING = ("to_logfile: yes", "logfile: /var/log/corosync/corosync.log", "to_syslog: no", "timestamp: hires")
 SERVICE_AGENT = 'class="ocf" provider="ledger" type="Service"'
@@ -32,6 +36,8 @@ class Setup:
     transport: str = "knet"
     is_upstream: bool = False
     has_upstream_corosync: bool = False
+    # Only standbys have faults.
+    spares_active_node: bool = False
 
     @property
     def nodes(self) -> list[str]:
@@ -53,10 +59,22 @@ class Setup:
         return self.topology != Topology.UNFENCED
 
     @property
+    def has_fence_races(self) -> bool:
+        return self.node_count == 2 and self.topology != Topology.QDEVICE
+
+    @property
+    def token_s(self) -> float:
+        return 3 + 0.65 * (self.node_count - 2)
+
+    @property
     def detection_s(self) -> float:
         """How long a node may be silent with Corosync's default timeouts: `token` plus `consensus`."""
-        token_s = 3 + 0.65 * (self.node_count - 2)
-        return token_s + 1.2 * token_s
+        return self.token_s + 1.2 * self.token_s
+
+    @property
+    def primary_timeout_s(self) -> int:
+        """The timeout of the primary's monitor. No write to the CIB completes until a silent node has been removed."""
+        return round(self.detection_s) + 5 if self.spares_active_node else 20
 
     @property
     def exclusive_services(self) -> list[str]:
@@ -82,7 +100,7 @@ def section(name: str, *lines: str) -> str:
     return "\n".join([f"{name} {{", *lines, "}\n"])
 
 
-def corosync_conf(setup: Setup) -> str:
+def corosync_conf(setup: Setup, members: list[str]) -> str:
     totem = ["version: 2", "cluster_name: soak", f"transport: {setup.transport}", "ip_version: ipv4"]
     if setup.transport == "knet":
         totem += ["crypto_cipher: aes256", "crypto_hash: sha256"]
@@ -94,11 +112,12 @@ def corosync_conf(setup: Setup) -> str:
         net = section("net", f"host: {ARBITER}", "algorithm: ffsplit", "tls: off")
         votes = section("device", "model: net", "votes: 1", net)
     else:
-        votes = f"two_node: {int(setup.node_count == 2)}"
+        votes = f"two_node: {int(len(members) == 2)}"
 
     nodes = [
         section("node", f"name: {node}", f"nodeid: {number}", f"ring0_addr: {address(node)}")
         for number, node in enumerate(setup.nodes, 1)
+        if node in members
     ]
     return (
         section("totem", *totem)
@@ -120,8 +139,10 @@ def primitive(
     interval_s: int = 3,
     operations: str = "",
     meta: Mapping[str, str] | None = None,
+    timeout_s: int | None = None,
 ) -> str:
-    monitor = f'<op id="{name}-monitor" name="monitor" interval="{interval_s}s"/>'
+    timeout = f' timeout="{timeout_s}s"' if timeout_s else ""
+    monitor = f'<op id="{name}-monitor" name="monitor" interval="{interval_s}s"{timeout}/>'
     values = value_set("instance_attributes", f"{name}-values", parameters)
     if meta:
         values += value_set("meta_attributes", f"{name}-meta", meta)
@@ -130,13 +151,25 @@ def primitive(
 
 def fence_device(setup: Setup, host: str, strip: str) -> str:
     parameters = {"ip": strip, "pcmk_host_list": host, "pcmk_reboot_timeout": "15s"}
-    if setup.node_count == 2 and setup.topology != Topology.QDEVICE and host == setup.nodes[0]:
+    if setup.has_fence_races and host == setup.nodes[0]:
         parameters["pcmk_delay_base"] = f"{FENCING_DELAY_S}s"
     return primitive(f"{strip}-{host}", 'class="stonith" type="fence_lab"', parameters, 60)
 
 
+def shared_fence_device(setup: Setup) -> str:
+    parameters = {"pcmk_host_list": " ".join(setup.nodes)}
+    if setup.has_fence_races:
+        parameters["pcmk_delay_base"] = f"{setup.nodes[0]}:{FENCING_DELAY_S}s"
+    agent = 'class="stonith" type="fence_ledger"'
+    start = f'<op id="{SHARED_DEVICE}-start" name="start" interval="0" timeout="60s"/>'
+    return primitive(
+        SHARED_DEVICE, agent, parameters, interval_s=20, operations=start, meta={"priority": "0"}, timeout_s=60
+    )
+
+
 def resources(setup: Setup) -> str:
-    primary_monitor = '<op id="db-primary" name="monitor" interval="2s" role="Promoted"/>'
+    timeout = f"{setup.primary_timeout_s}s"
+    primary_monitor = f'<op id="db-primary" name="monitor" interval="2s" role="Promoted" timeout="{timeout}"/>'
     # A recovery waits for several notifications on a host whose agents hang, and must end within the patience.
     notify = '<op id="db-notify" name="notify" interval="0" timeout="6s"/>'
     parts = [
@@ -145,11 +178,13 @@ def resources(setup: Setup) -> str:
         primitive("db", SERVICE_AGENT, {}, operations=primary_monitor + notify),
         '</clone><group id="web">',
         primitive("fs", SERVICE_AGENT, {}),
-        primitive("app", SERVICE_AGENT, {}),
+        primitive("app", SERVICE_AGENT, {"command": WEB_SERVER} if setup.spares_active_node else {}),
         primitive("vip", 'class="ocf" provider="heartbeat" type="IPaddr2"', {"ip": VIP, "cidr_netmask": "16"}),
         "</group>",
     ]
-    if setup.has_fencing:
+    if setup.spares_active_node:
+        parts.append(shared_fence_device(setup))
+    elif setup.has_fencing:
         parts += [fence_device(setup, host, "strip-a") for host in setup.hosts]
     if setup.topology == Topology.LEVELS:
         parts += [fence_device(setup, host, "strip-b") for host in setup.hosts]
@@ -190,6 +225,9 @@ def cib(setup: Setup) -> str:
         defaults["failure-timeout"] = "15s"
     elif setup.node_count == 2:
         properties["no-quorum-policy"] = "ignore"
+    if setup.spares_active_node and setup.has_fence_races:
+        properties["priority-fencing-delay"] = f"{PRIORITY_DELAY_S}s"
+        defaults["priority"] = "1"
     if setup.topology == Topology.REMOTE:
         # After a clean stop of the remote node, only the next scheduler run connects to it again.
         properties["cluster-recheck-interval"] = "45s"

@@ -12,9 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
+from .cgroup import without_new_processes
 from .cluster import VAR_LIB_SIZE, Cluster
-from .configuration import ARBITER, REMOTE, VIP, address
-from .lab import wait_until
+from .configuration import ARBITER, REMOTE, SHARED_DEVICE, VIP, address, corosync_conf
+from .lab import descendants, wait_until
 
 Fault = Iterator[bool]
 Act = Callable[..., Fault]
@@ -31,7 +32,16 @@ PROCESS_NAMES = {
     "holder": "relevo-holder",
     "remoted": "pacemaker-remot",
 }
+# In Relevo, the controller does the work of these daemons.
+UPSTREAM_PROCESS_NAMES = {
+    "based": "pacemaker-based",
+    "fenced": "pacemaker-fence",
+    "execd": "pacemaker-execd",
+    "attrd": "pacemaker-attrd",
+    "schedulerd": "pacemaker-sched",
+}
 INSTANT = (0,)
+STOP = "systemctl stop pacemaker corosync"
 RING_ID = "$(corosync-quorumtool -s | awk '/^Ring ID:/ {print $3}')"
 LIST_CONTROLLER_CONNECTIONS = "ls -d /dev/shm/qb-$(pgrep -ox corosync)-$(pgrep -ox pacemaker-contr)-*"
 RAISE_ADMIN_EPOCH = """cibadmin --modify --xml-text '<cib admin_epoch="admin_epoch++"/>'"""
@@ -68,7 +78,10 @@ def neighbour(cluster: Cluster, node: str) -> str:
 
 
 def send_signal(cluster: Cluster, node: str, daemon: str, signal: str) -> bool:
-    return cluster.on(node, f"kill -{signal} $(pgrep -x {PROCESS_NAMES[daemon]})").ok
+    if daemon in UPSTREAM_PROCESS_NAMES and node not in cluster.setup.upstream_nodes:
+        daemon = "controld"
+    name = (PROCESS_NAMES | UPSTREAM_PROCESS_NAMES)[daemon]
+    return cluster.on(node, f"kill -{signal} $(pgrep -x {name})").ok
 
 
 def command(cluster: Cluster, node: str, script: str, undo: str | None = None) -> Fault:
@@ -153,6 +166,22 @@ def host(cluster: Cluster, node: str, begin: str, end: str) -> Fault:
     cluster.lab.command(end, node)
 
 
+@kind(0)
+def reboot(cluster: Cluster, node: str) -> Fault:
+    """Shuts a host down cleanly."""
+    cluster.on(node, STOP, 90)
+    return host(cluster, node, "kill", "boot")
+
+
+@kind(0)
+def nofork(cluster: Cluster, node: str) -> Fault:
+    """Leaves a host's daemons no free processes or threads. Its init is exempt, because it is part of the lab."""
+    init = cluster.lab.init(node)
+    processes = descendants(init) if init else []
+    with without_new_processes(processes, f"{cluster.lab.directory.parent.name}-{next(serial)}"):
+        yield bool(processes)
+
+
 @kind(2, "all", "two", "two", lasts=(0, 1, 4))
 def blackout(cluster: Cluster, node: str, extent: str) -> Fault:
     nodes = cluster.setup.hosts if extent == "all" else [node, neighbour(cluster, node)]
@@ -190,6 +219,24 @@ def reject(cluster: Cluster, node: str) -> Fault:
 @kind(3, "10", "30", "60")
 def loss(cluster: Cluster, node: str, percent: str) -> Fault:
     return filter_input(cluster, {node: f"iifname eth0 numgen random mod 100 < {percent} drop"})
+
+
+@kind(0)
+def port(cluster: Cluster, node: str, percent: str) -> Fault:
+    """The host's switch port loses packets in both directions, and keeps its carrier."""
+    yield cluster.lab.command("loss", node, percent).ok
+    # The rule can outlast a reboot, and cannot be removed while the host is off.
+    wait_until(lambda: cluster.lab.command("loss", node, "0").ok, 60)
+
+
+@kind(0)
+def flap(cluster: Cluster, node: str, down_s: str, up_s: str) -> Fault:
+    def interrupt(node: str) -> None:
+        cluster.lab.command("cut", node)
+        time.sleep(float(down_s))
+        cluster.lab.command("heal", node)
+
+    return repeat(interrupt, [node], float(up_s))
 
 
 @kind(3, "700", "1400", lasts=(6, 15))
@@ -253,6 +300,15 @@ def slow(cluster: Cluster, _node: str, resource: str, action: str, seconds: str)
     yield True
     for order in orders:
         order.unlink(missing_ok=True)
+
+
+@kind(0)
+def attributes(cluster: Cluster, _node: str) -> Fault:
+    """Makes each monitor of `db` change a permanent attribute of its node."""
+    order = cluster.ledger.directory / "orders/attributes"
+    order.touch()
+    yield True
+    order.unlink(missing_ok=True)
 
 
 @kind(6, *ACTIONS, lasts=(4, 10))
@@ -319,6 +375,45 @@ def ban(cluster: Cluster, node: str, name: str, role: str = "") -> Fault:
 @kind(2, "web", "db-clone --promoted")
 def move(cluster: Cluster, node: str, name: str, role: str = "") -> Fault:
     return command(cluster, node, f"crm_resource --move -r {name} -N {node} {role}", f"crm_resource --clear -r {name}")
+
+
+@kind(0)
+def arrange(cluster: Cluster, node: str, device_node: str) -> Fault:
+    """Moves all services to one node and the shared fence device to another, where only stickiness keeps them."""
+    places = (("web", "Started", node), ("db-clone", "Promoted", node), (SHARED_DEVICE, "Started", device_node))
+    bans = "".join(
+        f'<rsc_location id="not-{name}-{other}" rsc="{name}" role="{role}" node="{other}" score="-INFINITY"/>'
+        for name, role, place in places
+        for other in cluster.setup.nodes
+        if other != place
+    )
+
+    def has_arrived() -> bool:
+        if any(cluster.holders(service) != [node] for service in cluster.setup.exclusive_services):
+            return False
+        return cluster.on(node, f"crm_resource --locate --quiet -r {SHARED_DEVICE}").output.split() == [device_node]
+
+    def constrain(xml: str) -> bool:
+        return cluster.on(node, f"cibadmin --replace -o constraints -X '<constraints>{xml}</constraints>'").ok
+
+    yield has_arrived() or (constrain(bans) and wait_until(has_arrived, 90) and constrain(""))
+
+
+@kind(0)
+def remove(cluster: Cluster, node: str) -> Fault:
+    """Removes a node from the cluster, and adds it again without its CIB."""
+    others = [other for other in cluster.setup.nodes if other != node]
+
+    def configure(members: list[str]) -> bool:
+        for member in members:
+            file = cluster.lab.files(member) / "etc/corosync/corosync.conf"
+            file.write_text(corosync_conf(cluster.setup, members))
+        return cluster.on(others[0], "corosync-cfgtool -R").ok
+
+    has_stopped = cluster.on(node, f"{STOP} && rm -rf /var/lib/pacemaker/cib/*", 90).ok
+    yield has_stopped and configure(others) and cluster.on(others[0], f"crm_node --force --remove {node}").ok
+    configure(cluster.setup.nodes)
+    cluster.start(node)
 
 
 @kind(4, lasts=(0, 4, 10))

@@ -44,10 +44,12 @@ def any_defect(cluster: Cluster) -> str | None:
     if len(dcs) != 1 or None in dcs:
         return f"the nodes name these DCs: {dcs}"
 
-    state = cluster.on(nodes[0], f"crmadmin --status {dcs.pop()} 2>&1", 10).output
-    if "S_IDLE" not in state:
-        return f"the DC is not idle: {state.strip()}"
-    return different_cibs(cluster) or missing_device_vote(cluster)
+    return busy_dc(cluster, str(dcs.pop())) or different_cibs(cluster) or missing_device_vote(cluster)
+
+
+def busy_dc(cluster: Cluster, dc: str) -> str | None:
+    state = cluster.on(cluster.setup.nodes[0], f"crmadmin --status {dc} 2>&1", 10).output
+    return None if "S_IDLE" in state else f"the DC is not idle: {state.strip()}"
 
 
 def dc_of(status: Element) -> str | None:

@@ -51,6 +51,9 @@ class Verdict(StrEnum):
     PANIC = "panic"
     GROWTH = "growth"
     MISREPORTED = "misreported"
+    FENCED = "fenced"
+    INTERRUPTED = "interrupted"
+    UNSERVED = "unserved"
 
 
 @dataclass
@@ -59,6 +62,8 @@ class Outcome:
     verdicts: dict[Verdict, str] = field(default_factory=dict)
     # The time spent waiting for recovery, during lasting faults and after all faults.
     recovery_s: float = 0
+    # The hosts that had the roles, if the round's summary names them.
+    roles: dict[str, str] = field(default_factory=dict)
 
     def add(self, verdict: Verdict, complaint: str | None) -> None:
         if complaint:
@@ -66,10 +71,13 @@ class Outcome:
 
     def __str__(self) -> str:
         verdicts = ", ".join(f"{verdict.upper()} ({complaint})" for verdict, complaint in self.verdicts.items())
-        return f"{verdicts or 'ok'} after {self.recovery_s:.0f} s"
+        roles = "".join(f", {role} {host}" for role, host in self.roles.items())
+        return f"{verdicts or 'ok'} after {self.recovery_s:.0f} s{roles}"
 
 
 class Judge:
+    _POLL_S = 1.0
+
     def __init__(self, cluster: Cluster, patience_s: float) -> None:
         self._cluster = cluster
         self._patience_s = patience_s
@@ -91,7 +99,7 @@ class Judge:
         self._rounds += 1
         outcome = Outcome()
         with reports.Client(cluster, plan) as client:
-            self._apply(plan, outcome)
+            self._apply(plan, self._roles(), outcome)
             cluster.ledger.note("faults ended")
             if not outcome.verdicts:
                 self._await_health(outcome, self._patience_s)
@@ -118,9 +126,8 @@ class Judge:
     def _misreport(self) -> str | None:
         return reports.false_alarm(self._cluster) or self._pager.loose_end()
 
-    def _apply(self, plan: Plan, outcome: Outcome) -> None:
+    def _apply(self, plan: Plan, roles: dict[str, str], outcome: Outcome) -> None:
         """Runs the steps. Lasting faults end only after the services have recovered, or have failed to."""
-        roles = self._roles()
         self._cluster.ledger.note(f"round {show(plan)} with {roles}")
         # Released by a lasting step when it has begun, and by any other when it has ended.
         progress = threading.Semaphore(0)
@@ -212,7 +219,7 @@ class Judge:
 
             if complaint and now - began > timeout_s:
                 return complaint, now - began
-            time.sleep(1)
+            time.sleep(self._POLL_S)
 
     def _withdraw_commands(self) -> None:
         """An undo that a minority accepted may rightly be lost. This changes nothing unless that has happened."""

@@ -1,9 +1,11 @@
 """The hosts of `relevo lab`, seen from outside."""
 
+import ctypes
 import os
 import subprocess
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -38,11 +40,23 @@ def read_text(path: Path) -> str:
         return ""
 
 
+def descendants(process: Path) -> list[Path]:
+    """The /proc entries of a process's children, and of theirs."""
+    found = []
+    with suppress(FileNotFoundError, ProcessLookupError):
+        for thread in (process / "task").iterdir():
+            for pid in read_text(thread / "children").split():
+                child = Path("/proc", pid)
+                found += [child, *descendants(child)]
+    return found
+
+
 class Lab:
     def __init__(self, program: Path, directory: Path) -> None:
         self.directory = directory
         self._program = program
         self._keeper = Path("/proc/self")
+        self._inits: dict[str, Path] = {}
 
     def command(self, *words: str, seconds: float = 120) -> Result:
         try:
@@ -85,11 +99,26 @@ class Lab:
 
     def init(self, host: str) -> Path | None:
         """The /proc entry of a host's first process, which differs after each boot. None while the host is off."""
+        words = f"__init\0{host}\0"
+        known = self._inits.get(host)
+        if known and words in read_text(known / "cmdline"):
+            return known
+
         for pid in read_text(self._keeper / "task" / self._keeper.name / "children").split():
             process = Path("/proc", pid)
-            if f"__init\0{host}\0" in read_text(process / "cmdline"):
+            if words in read_text(process / "cmdline"):
+                self._inits[host] = process
                 return process
         return None
+
+    def enter_network(self, host: str) -> None:
+        """Moves the calling thread into a host's network namespace."""
+        init = self.init(host)
+        if init is None:
+            raise LabError(f"{host} is off")
+        with (init / "ns/net").open() as namespace:
+            if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0) != 0:
+                raise LabError(f"cannot enter the network of {host}: {os.strerror(ctypes.get_errno())}")
 
     def has_address(self, host: str, address: str) -> bool:
         init = self.init(host)

@@ -2,8 +2,9 @@
 
 held/SERVICE.HOST            locked by the service's process; a power cut releases it, a crash of the daemons does not
 busy/RESOURCE.HOST           locked by an action that changes the resource
-monitored/RESOURCE.HOST      touched by each recurring monitor
+monitored/RESOURCE.HOST      written by each recurring monitor, and emptied when it succeeds
 orders/HOST.RESOURCE.ACTION  "SECONDS STATUS": the action is delayed, and fails unless STATUS is 0
+orders/attributes            while it exists, each monitor of db changes a permanent node attribute
 log                          "TIME HOST TEXT", written by the agents and the runner
 """
 

@@ -79,13 +79,17 @@ class Site(ABC):
         self.interpreter_directory.mkdir()
         interpreter = self.interpreter_directory / "bash"
         interpreter.symlink_to("/bin/bash")
-        text = (Path(__file__).parent.parent / "service.sh").read_text()
-        text = text.replace("/bin/bash", str(interpreter), 1).replace("@LEDGER@", str(self.ledger.directory))
+        top = "/usr/lib/ocf" if os.path.isdir("/usr/lib/ocf") else "/usr/lib"
+        self._install_script("service.sh", "/usr/lib/ocf/resource.d/ledger/Service", top, str(interpreter))
+
+    def _install_script(self, source: str, path: str, top: str, interpreter: str = "/bin/bash") -> None:
+        """Adds the file `path` to the hosts, in an overlay on the existing directory `top`."""
+        text = (Path(__file__).parent.parent / source).read_text()
+        text = text.replace("/bin/bash", interpreter, 1).replace("@LEDGER@", str(self.ledger.directory))
 
         layer = self._directory / "layer"
-        agent = layer / "usr/lib/ocf/resource.d/ledger/Service"
-        agent.parent.mkdir(parents=True)
-        agent.write_text(text)
-        agent.chmod(0o755)
-        top = "/usr/lib/ocf" if os.path.isdir("/usr/lib/ocf") else "/usr/lib"
+        script = Path(f"{layer}{path}")
+        script.parent.mkdir(parents=True)
+        script.write_text(text)
+        script.chmod(0o755)
         self.lab.beside_hosts(f"mount -t overlay -o lowerdir={layer}{top}:{top} overlay {top}")

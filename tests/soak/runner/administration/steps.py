@@ -4,7 +4,7 @@ import time
 from shlex import quote
 from xml.etree.ElementTree import Element, tostring
 
-from ..faults import RAISE_ADMIN_EPOCH
+from ..faults import RAISE_ADMIN_EPOCH, STOP
 from ..lab import wait_until
 from .configuration import (
     HOSTS,
@@ -24,7 +24,6 @@ CIB_FILE = "/var/lib/pacemaker/cib/cib.xml"
 # A cluster in production has seen more changes than a host on trial.
 PRODUCTION_EPOCH = 100
 TRIAL_PORT = 5415
-STOP = "systemctl stop pacemaker corosync"
 
 
 class Administrator:
