@@ -17,7 +17,16 @@ const SHORT_RUN: &[&str] = &[
 /// in a cluster without node names.
 const SHORT_ADMINISTRATION: &[&str] = &["--administration", "--seed=24", "--steps=13"];
 
-/// The runs of the release gate, which take more than two hours together.
+/// Faults of a pair's standby: its disk hangs while agents write, and it is cut off while it runs a slow fence device. The
+/// fencing delays favour `nodo1` by 20 s, so that load does not decide the race. Agents write no permanent attributes during
+/// the outage, which would use up half of the monitor's timeout.
+const SHORT_STANDBY: &[&str] = &[
+    "--standby",
+    "--plan=0 0 arrange member standby; 0 20 attributes active; 0.5 19 stuck standby /var/lib/pacemaker",
+    "--plan=0 0 arrange nodo1 standby; 0 16 slow active power monitor 25; 0.5 15 port standby 100",
+];
+
+/// The runs of the release gate, which take more than three hours together.
 pub const FULL_RUNS: &[&[&str]] = &[
     &["--self-test"],
     &["--minutes=15", "--seed=1", "--topology=unfenced"],
@@ -27,6 +36,10 @@ pub const FULL_RUNS: &[&[&str]] = &[
     &["--minutes=15", "--seed=5", "--topology=qdevice"],
     &["--minutes=15", "--seed=6", "--topology=remote"],
     &["--minutes=15", "--seed=7", "--topology=mixed", "--nodes=3"],
+    &["--standby", "--minutes=15", "--seed=8"],
+    &["--standby", "--minutes=15", "--seed=9", "--nodes=3"],
+    &["--standby", "--minutes=15", "--seed=10", "--topology=mixed"],
+    &["--standby", "--minutes=15", "--seed=11", "--topology=mixed", "--nodes=3"],
     &["--administration", "--seed=2", "--steps=60"],
     &["--administration", "--seed=3", "--steps=60"],
 ];
@@ -61,7 +74,8 @@ pub fn check_short() -> Result<(), String> {
         return Ok(());
     }
     check(SHORT_RUN)?;
-    check(SHORT_ADMINISTRATION)
+    check(SHORT_ADMINISTRATION)?;
+    check(SHORT_STANDBY)
 }
 
 fn check(options: &[&str]) -> Result<(), String> {
