@@ -60,12 +60,8 @@ pub struct Published {
 
 impl Published {
     pub fn read() -> Published {
-        let table = read(DIRECTORY, CURRENT_FILE);
-        Published {
-            facts: facts(),
-            is_hidden: table.is_err(),
-            table: table.ok().flatten().unwrap_or_default(),
-        }
+        let table = read(DIRECTORY, CURRENT_FILE).transpose().unwrap_or_else(unpublished_table);
+        Published { facts: facts(), is_hidden: table.is_err(), table: table.unwrap_or_default() }
     }
 
     /// For a user from whom ACLs may hide a resource.
@@ -86,6 +82,27 @@ impl Published {
         }
         status_lines(&self.current(now_ms()), now_ms())
     }
+}
+
+/// The daemons of releases up to 0.2.0 publish nothing, and keep running after an installation. Their incidents are in the log.
+fn unpublished_table() -> io::Result<Table> {
+    if Path::new(DIRECTORY).exists() || Path::new(log_files::DIRECTORY).join(TABLE_FILE).exists() {
+        return Ok(Table::default());
+    }
+
+    let mut entries = log_files::entries()?;
+    let mut table = Table::default();
+    // Release 0.1.0 logged exit reasons without masking them.
+    let mask = crate::secrets::stored_mask();
+    for entry in &mut entries {
+        mask.apply_to(entry);
+        if let Event::Notified(attempt) = &entry.event {
+            table.attempts.insert(attempt.target.clone(), (entry.at_ms, attempt.clone()));
+        }
+    }
+
+    table.rows = legacy::convert(&event_log::in_order(entries), true);
+    Ok(table.current(now_ms()))
 }
 
 /// All incidents, oldest first, with their timelines in `entries`. Unless the cluster runs on this node, none is known to be

@@ -7,11 +7,18 @@ use event_log::Mask;
 use status::fencing::Known;
 use xml::Document;
 
+const STORED_CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
+
 /// The secrets in the CIB, and those of `cibsecret` if this user may read them.
 pub fn mask(cib: Option<&Document>) -> Mask {
     let mut mask = cib.map(Mask::of).unwrap_or_default();
     add_stored(&mut mask);
     mask
+}
+
+/// The same for the CIB on this node's disk, which is available when the daemons do not answer. A new host has none.
+pub fn stored_mask() -> Mask {
+    mask(pacemaker_client::read_document(Path::new(STORED_CIB)).ok().as_ref())
 }
 
 /// Adds the secrets of `cibsecret`, if this user may read them.

@@ -45,15 +45,9 @@ pub async fn read(filter: &Filter) -> Result<NodeLog, String> {
         }
     };
 
-    let mask = tokio::task::spawn_blocking(stored_secrets);
+    let mask = tokio::task::spawn_blocking(snapshot::secrets::stored_mask);
     let mask = mask.await.map_err(|error| error.to_string())?;
     Ok(NodeLog { source, lines: masked_lines(&text, filter, &mask) })
-}
-
-/// Uses the stored CIB, because logs are needed most when the daemons do not answer. A host without a cluster has none.
-fn stored_secrets() -> Mask {
-    let cib = pacemaker_client::read_document(&admin::Paths::default().cib_dir.join("cib.xml"));
-    snapshot::secrets::mask(cib.ok().as_ref())
 }
 
 fn pacemaker_file() -> PathBuf {
