@@ -18,6 +18,8 @@ const FOR_TESTS: &[&str] = &[
     "libxml2-utils",
     "curl",
     "procps",
+    // Upstream's pcsd runs /usr/bin/systemctl, which a lab can replace only if it exists.
+    "systemd",
     "corosync-vqsim",
     "corosync-qdevice",
     "corosync-qnetd",
