@@ -171,6 +171,13 @@ impl Report {
         for fault in &self.faults {
             println!("FAILED: {fault}");
         }
+        if missed.keys().any(|reason| reason.contains(test_support::NO_NAMESPACES)) {
+            println!(
+                "WARNING: no cluster was tested, because this user may not create namespaces.\n\
+                 Run the tests as root; a container must be privileged. On Ubuntu, you can instead run:\n\
+                 sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0"
+            );
+        }
         let sum = |of: fn(&Step) -> u64| self.steps.iter().map(of).sum::<u64>();
         let (passed, failed) = (sum(|step| step.count.passed), sum(|step| step.count.failed));
         let skipped = sum(|step| step.count.not_run());

@@ -88,18 +88,22 @@ pub(crate) fn run(layout: Layout) -> Result<()> {
 fn enter_namespaces() -> Result<Accounts> {
     let (uid, gid) = (namespace::effective_uid(), namespace::effective_gid());
     let accounts = if uid == 0 { Accounts::All } else { Accounts::OneUser };
+
+    // Each kind of restriction refuses another of these steps.
+    let refused = |step: &str| {
+        format!(
+            "this machine does not permit the namespaces of a lab. Run as root; a container must be privileged. To permit them \
+             for all users, set kernel.apparmor_restrict_unprivileged_userns=0 (Ubuntu) or kernel.unprivileged_userns_clone=1 \
+             with sysctl. Cannot {step}"
+        )
+    };
     if accounts == Accounts::OneUser {
-        namespace::unshare(Kinds::USER).context(|| {
-            "this machine does not allow unprivileged user namespaces; run as root, or enable them \
-             with sysctl kernel.unprivileged_userns_clone=1 and \
-             kernel.apparmor_restrict_unprivileged_userns=0"
-                .into()
-        })?;
-        namespace::map_single_user(uid, gid).context(|| "cannot map the user".into())?;
+        namespace::unshare(Kinds::USER).context(|| refused("create a user namespace"))?;
+        namespace::map_single_user(uid, gid).context(|| refused("map the user"))?;
     }
-    let kinds = Kinds::NET.and(Kinds::MOUNT);
-    namespace::unshare(kinds).context(|| "cannot create namespaces".into())?;
-    namespace::make_mounts_private().context(|| "cannot make mounts private".into())?;
+    namespace::unshare(Kinds::NET.and(Kinds::MOUNT)).context(|| refused("create namespaces"))?;
+    namespace::make_mounts_private().context(|| refused("make mounts private"))?;
+
     namespace::become_subreaper().context(|| "cannot adopt processes".into())?;
     Ok(accounts)
 }

@@ -113,6 +113,10 @@ pub fn upstream_data(part: &str) -> Option<PathBuf> {
     Some(path)
 }
 
+/// The reason for which every test with a cluster is skipped.
+pub const NO_NAMESPACES: &str =
+    "needs a lab, but this user may not create namespaces (see docs/how-to/lab.md)";
+
 /// Whether this user can create the namespaces of a lab; if not, the test is reported as skipped. Any other failure to create
 /// a lab is a failure of the test.
 pub fn has_namespaces() -> bool {
@@ -125,7 +129,7 @@ pub fn has_namespaces() -> bool {
     let is_permitted =
         *IS_PERMITTED.get_or_init(|| can_unshare(if is_root() { &[] } else { &["--map-root-user"] }));
     if !is_permitted {
-        skip!("needs a lab, but this user may not create namespaces (see docs/how-to/lab.md)");
+        skip!("{NO_NAMESPACES}");
     }
     is_permitted && has_tools(&["ip", "pidof", "pgrep", "curl"])
 }
