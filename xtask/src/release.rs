@@ -15,9 +15,9 @@ const OLDEST_GLIBC: &str = "2.28";
 /// The output, in the target directory.
 pub const DIRECTORY: &str = "publish";
 
-/// The commits of the earlier releases, oldest first.
-pub fn earlier_commits() -> impl Iterator<Item = &'static str> {
-    include_str!("../../tests/released/releases.txt").lines().filter_map(|line| line.split(' ').nth(1))
+/// The commit of the newest release.
+pub fn newest_commit() -> Option<&'static str> {
+    include_str!("../../tests/released/releases.txt").lines().last()?.split(' ').nth(1)
 }
 
 /// # Errors

@@ -58,8 +58,8 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
 /// The steps that keep the processors busy.
 fn without_labs(report: &mut Report, alone: Vec<Program>, tier: Tier) {
     if tier == Tier::Ci {
-        // First, so that they are ready when the upgrade test has its turn among the labs.
-        report.step("earlier releases", build_earlier_releases);
+        // First, so that it is ready when the upgrade test has its turn among the labs.
+        report.step("newest release", build_newest_release);
         report.step("rustfmt and clippy", rust_linters);
     }
 
@@ -95,11 +95,9 @@ fn with_labs(report: &mut Report, mut labs: Vec<Program>, tier: Tier) {
     }
 }
 
-fn build_earlier_releases() -> Result<(), String> {
-    for commit in release::earlier_commits() {
-        in_background(&["tests/released/build.sh", &target().to_string_lossy(), commit])?;
-    }
-    Ok(())
+fn build_newest_release() -> Result<(), String> {
+    let commit = release::newest_commit().ok_or("tests/released/releases.txt names no commit")?;
+    in_background(&["tests/released/build.sh", &target().to_string_lossy(), commit])
 }
 
 fn in_background(words: &[&str]) -> Result<(), String> {

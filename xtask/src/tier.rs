@@ -13,9 +13,10 @@ pub const DEFAULT_LABS: &[&str] = &[
     "relevo/vip",
 ];
 
-/// Long matrices for the release gate. Shorter tests in `relevo/ring`, `relevo/knet` and `relevo/remote` cover the same
-/// capabilities.
-pub const GATE_LABS: &[&str] = &["corosync/knet", "corosync/hostile", "relevo/remote_suite"];
+/// Long matrices for the release gate. Shorter tests in `relevo/ring`, `relevo/knet`, `relevo/remote` and `relevo/upgrade`
+/// cover the same capabilities.
+pub const GATE_LABS: &[&str] =
+    &["corosync/knet", "corosync/hostile", "relevo/remote_suite", "relevo/older_releases"];
 
 /// The tests without a lab that compute for long, and so run only in CI: a program, and parts of the names of its tests.
 const LONG_TESTS: &[(&str, &[&str])] = &[

@@ -29,6 +29,7 @@ mod knet;
 mod maintenance;
 mod mixed;
 mod moves;
+mod older_releases;
 mod pacemaker;
 mod predict;
 mod protect;

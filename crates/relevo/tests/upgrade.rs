@@ -1,4 +1,4 @@
-//! Upgrades a used cluster of each earlier release, node by node. `RELEVO_PROGRAM` names another new version.
+//! Upgrades a used cluster of the newest release, node by node. `RELEVO_PROGRAM` names another new version.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,11 +9,12 @@ use crate::common::{Cluster, PASSWORD, PROGRAM, chosen_program, machines};
 
 const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/released");
 const RELEASES: &str = include_str!("../../../tests/released/releases.txt");
+const COMMANDS: &str = include_str!("../../../tests/released/commands.txt");
 const NODES: [&str; 2] = ["nodo1", "nodo2"];
 const ADDRESSES: [&str; 2] = ["172.31.0.100", "172.31.0.101"];
 const REQUEST: &str = "curl -sf -m 20 --noproxy '*' http://172.31.0.100/";
 
-/// After the upgrade, each must have its former exit status and print at least its former lines.
+/// After the installation and after the restart, each must have its former exit status and print at least its former lines.
 const SAME_OUTPUT: &[&str] = &[
     "cibadmin -Q -o resources",
     "cibadmin -Q -o constraints",
@@ -83,10 +84,10 @@ fn start_server(c: &Cluster, host: &str) {
     c.until("the server listens", |c| c.run(host, "curl -sf --noproxy '*' http://127.0.0.1/").0 == 0);
 }
 
-fn create_cluster(c: &Cluster, old: &Release) {
+fn create_cluster(c: &Cluster, program: &Path) {
     start_server(c, "host");
     for node in NODES {
-        install(c, node, &old.program);
+        install(c, node, program);
         start_server(c, node);
         c.ok(
             node,
@@ -121,6 +122,7 @@ fn use_cluster(c: &Cluster, old: &Release) {
         c.ok("nodo1", line);
     }
     for line in [
+        "relevo metrics-token >/root/token",
         "pcs resource update vip-link fall=20 rise=2",
         "pcs resource update vip-check timeout_ms=9000",
         "relevo notify add script /bin/true --id journal",
@@ -238,6 +240,15 @@ fn open_incidents(c: &Cluster) -> Vec<String> {
     about_it.map(|incident| incident["id"].as_str().unwrap().to_string()).collect()
 }
 
+fn assert_incident_is_shown(c: &Cluster, id: &str) {
+    assert!(open_incidents(c).iter().any(|open| open == id), "{id}\n{}", c.ok("nodo1", "relevo incidents"));
+    c.ok("nodo1", "relevo status | grep '^Open for'");
+
+    let metric = "curl -sk --noproxy '*' -H \"Authorization: Bearer $(cat /root/token)\" https://127.0.0.1:2224/metrics |
+                  grep '^relevo_incidents_open.*} [1-9]'";
+    c.until("the metrics count the incident", |c| c.run("nodo1", metric).0 == 0);
+}
+
 fn targets_get_messages(c: &Cluster) {
     c.ok("host", "rm /run/posts");
     c.ok("nodo1", "relevo notify test pager && relevo notify test journal");
@@ -267,7 +278,7 @@ fn backup_is_restored(c: &Cluster, resources: &str) {
     c.ok("host", REQUEST);
 }
 
-fn upgrade_from(version: &str) {
+pub fn upgrade_from(version: &str) {
     if !test_support::has_tools(&["git", "python3", "openssl"]) {
         return;
     }
@@ -275,19 +286,24 @@ fn upgrade_from(version: &str) {
     let new = chosen_program();
     let Some(c) = machines("upgrade", 2) else { return };
 
-    create_cluster(&c, &old);
+    create_cluster(&c, &old.program);
     assert!(c.ok("nodo1", "relevo --version").contains(version));
     use_cluster(&c, &old);
     let former = answers(&c);
     let resources = c.ok("nodo1", "cibadmin -Q -o resources");
     let incident = open_incidents(&c).remove(0);
 
+    // Until the restart, the new commands and the new pcsd work with the daemons of the release.
+    install(&c, "nodo1", &new);
+    assert_same_answers(&c, &former);
+    assert_incident_is_shown(&c, &incident);
+
     upgrade_node(&c, "nodo1", &new);
     fail_over_and_back(&c, &old, &old.program);
     upgrade_node(&c, "nodo2", &new);
 
     assert_same_answers(&c, &former);
-    assert!(open_incidents(&c).contains(&incident), "{incident}\n{}", c.ok("nodo1", "relevo incidents"));
+    assert_incident_is_shown(&c, &incident);
     targets_get_messages(&c);
     recording_opens_whole(&c);
     conversion_keeps_parameters(&c);
@@ -297,12 +313,45 @@ fn upgrade_from(version: &str) {
     assert_eq!(fencings(&c).len(), 2, "only the hangs lead to fencing");
 }
 
-#[test]
-fn from_0_1_0() {
-    upgrade_from("0.1.0");
+fn newest_release() -> &'static str {
+    RELEASES.lines().last().and_then(|line| line.split(' ').next()).unwrap()
+}
+
+/// The configuration after each recorded command, on a new cluster of this program.
+fn written_configurations(program: &Path) -> Option<Vec<String>> {
+    // The omitted lines depend on the order of joining, the program's version and the time.
+    const QUERY: &str =
+        "cibadmin -Q -o configuration | grep -vE '<node |name=.(dc-version|last-lrm-refresh|since). '";
+
+    let c = machines("written", 2)?;
+    create_cluster(&c, program);
+
+    let mut configurations = Vec::new();
+    for command in COMMANDS.lines() {
+        c.ok("nodo1", command);
+        configurations.push(c.ok("nodo1", QUERY));
+    }
+    Some(configurations)
 }
 
 #[test]
-fn from_0_2_0() {
-    upgrade_from("0.2.0");
+fn from_the_newest_release() {
+    upgrade_from(newest_release());
+}
+
+#[test]
+fn recorded_commands_write_the_same_cib() {
+    if !test_support::has_tools(&["git", "python3", "openssl"]) {
+        return;
+    }
+    let Some(former) = written_configurations(&Release::build(newest_release()).program) else { return };
+    let present = written_configurations(&chosen_program()).unwrap();
+
+    assert!(
+        former.len() > 1 && former.windows(2).all(|pair| pair[0] != pair[1]),
+        "each command changes the CIB"
+    );
+    for ((command, former), present) in COMMANDS.lines().zip(former).zip(present) {
+        assert!(former == present, "{command}\n{}", base::diff::unified(&former, &present, 2));
+    }
 }

@@ -14,8 +14,11 @@ const DEBIAN_SUITES: [&str; 2] = ["bookworm", "trixie"];
 /// A name, a time limit in minutes, and the arguments of `cargo xtask`.
 type Task = (&'static str, u64, &'static str);
 
-const OF_PROGRAM: &[Task] =
-    &[("labs/upgrade", 40, "labs relevo/upgrade"), ("labs/remote", 90, "labs relevo/remote_suite")];
+const OF_PROGRAM: &[Task] = &[
+    ("labs/upgrade", 40, "labs relevo/upgrade"),
+    ("labs/older-releases", 40, "labs relevo/older_releases"),
+    ("labs/remote", 90, "labs relevo/remote_suite"),
+];
 
 const OF_SOURCE_WITH_LABS: &[Task] = &[
     ("source/ci", 90, "test --ci"),

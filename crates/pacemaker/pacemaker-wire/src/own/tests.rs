@@ -31,7 +31,7 @@ fn values<T: Value>(samples: &str, field: &Field<T>) -> Vec<T> {
 }
 
 #[test]
-fn the_fields_of_both_releases_keep_their_notation() {
+fn the_fields_of_the_first_two_releases_keep_their_notation() {
     for samples in RELEASES {
         assert_eq!(values(samples, &attributes::OWN_VALUES)[0], attributes::OwnValues::Complete);
         assert_eq!(values(samples, &cib::KEPT), [cib::DiskReport { request: 4, epochs: (0, 7) }]);
@@ -74,6 +74,31 @@ fn the_fields_that_0_2_0_added_are_understood() {
         ("nodo3", AccountEntry::Seen),
     ] {
         assert!(entries.contains(&(node.to_string(), entry)), "{node}");
+    }
+}
+
+#[test]
+fn the_fields_of_0_3_0_keep_their_notation() {
+    let samples = include_str!("../../tests/samples/0.3.0.xml");
+    let nodes = [NodeId(1), NodeId(2)];
+
+    assert_eq!(values(samples, &attributes::OWN_VALUES)[0], attributes::OwnValues::Complete);
+    assert!(values(samples, &attributes::SET_FOR_OTHERS)[0].is_empty());
+    assert_eq!(values(samples, &cib::KEPT), [cib::DiskReport { request: 0, epochs: (0, 1) }]);
+    assert_eq!(values(samples, &cib::LINEAGE)[0], cib::Ancestors::default());
+    assert_eq!(values(samples, &cib::OFFER), [nodes.into()]);
+    assert_eq!(values(samples, &cib::REPORTS), [cib::Reports::Wanted]);
+    assert_eq!(values(samples, &cib::TAKERS), [nodes.into()]);
+    assert_eq!(values(samples, &controller::HAS_STATE), [false, true]);
+    assert_eq!(values(samples, &controller::IDS)[0][1], ("nodo2".to_string(), NodeId(2)));
+    assert_eq!(values(samples, &fencer::CLIENT), ["stonith_admin"]);
+
+    let entries = values(samples, &controller::ACCOUNT).concat();
+    for entry in [AccountEntry::Seen, AccountEntry::Joined, AccountEntry::Stopped] {
+        assert!(entries.contains(&("nodo2".to_string(), entry)));
+    }
+    for flag in [attributes::REFRESH, cib::HOLD, cib::WITH_QUORUM] {
+        assert_eq!(texts(samples, flag.name), [flag.attribute().1]);
     }
 }
 
