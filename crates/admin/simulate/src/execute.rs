@@ -5,7 +5,7 @@ use std::collections::{BinaryHeap, HashMap, HashSet};
 
 use base::{Score, Task};
 use cib_model::text::{Table, op_key, parse_int, parse_uint};
-use controller::history;
+use executor::history;
 use xml::{Document, Element};
 
 use crate::fake::{self, Fake};

@@ -6,7 +6,7 @@ use base::{OcfExit, OpStatus, Score, Task};
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::status::{NodeState, ResourceHistory};
 use cib_model::text::parse_int;
-use controller::history;
+use executor::history;
 use xml::{Document, Element, NodeId};
 
 use crate::record::Record;

@@ -2,7 +2,7 @@
 
 use base::leading_int;
 use cib_model::text::parse_op_key;
-use controller::history;
+use executor::history;
 use scheduler::{ClusterState, ResourceIdx};
 
 use crate::fake::{self, Fake};

@@ -229,7 +229,7 @@ impl Event {
     }
 
     /// A resource operation completed. `None` for a probe with the expected result.
-    pub fn operation(node: &str, record: &crate::history::Record) -> Option<Event> {
+    pub fn operation(node: &str, record: &executor::history::Record) -> Option<Event> {
         if record.operation == Task::Monitor && record.interval_ms == 0 && record.rc == record.target_rc {
             return None;
         }

@@ -1,4 +1,4 @@
-//! The controller as a sans-IO core: election, join, operation history and transition execution.
+//! The controller as a sans-IO core: election, join and transition execution.
 //!
 //! Start with [`Controller`]. Inputs are `handle_*` calls with an [`Env`] (the time and the current CIB). Outputs are queued
 //! for [`Controller::poll_output`]. Once the queue is empty, [`Controller::poll_timeout`] returns the deadline for calling
@@ -13,7 +13,6 @@ mod context;
 mod controller;
 mod evidence;
 mod fencing;
-pub mod history;
 mod isolation;
 mod join;
 mod leadership;

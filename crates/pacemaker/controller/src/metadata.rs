@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use executor::history::{Digests, digest_for_dc, digested};
 use xml::{Document, Element};
-
-use crate::history::{Digests, digest_for_dc, digested};
 
 /// Parameters treated as secret if the agent marks none as private.
 const USUALLY_SECRET: [&str; 3] = ["password", "passwd", "user"];

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use base::{OcfExit, OpStatus};
+use executor::history::Record;
 use xml::{Document, Element};
 
 use crate::Env;
-use crate::history::Record;
 use crate::output::Outbox;
 
 /// Name of the cluster option, and of the attribute in actions and resource history.

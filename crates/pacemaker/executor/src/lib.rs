@@ -7,6 +7,7 @@
 mod agent;
 mod core;
 mod handover;
+pub mod history;
 mod operation;
 mod timetable;
 

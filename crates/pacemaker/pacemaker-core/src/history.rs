@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::{NodeId, Task};
 use cib::{Operation as CibOperation, options};
 use cib_model::status::{NodeState, ResourceHistory};
-use controller::history::{migrate_to_key, task_of};
+use executor::history::{migrate_to_key, task_of};
 use xml::{Document, Element};
 
 use crate::core::Identity;

@@ -4,7 +4,7 @@ use base::{OcfExit, OpStatus, Task};
 use cib_model::resource::Resource;
 use controller::TransitionKey;
 use controller::alerts::Event;
-use controller::history::{Record, status_of};
+use executor::history::{Record, status_of};
 use executor::{Agent, Finish, FinishStatus, Operation, OwnAgents, Report, Stamp};
 use xml::{Document, Element};
 
@@ -175,7 +175,7 @@ impl Operations {
             shared,
             remote,
             resource,
-            &controller::history::operation_key(resource, name, interval_ms),
+            &executor::history::operation_key(resource, name, interval_ms),
         );
         let call_id = known.map_or(-1, |(call_id, _)| call_id);
         send_to_dc(shared, &Record { call_id, ..self.acknowledgement(shared, op, name, interval_ms) });
@@ -418,7 +418,7 @@ fn without_failed_notification(shared: &mut Shared, record: Record, timeout_ms: 
 /// An operation that was cancelled before its first result must not remain recorded as pending.
 fn forget_beginning(shared: &mut Shared, record: &Record) {
     let key =
-        controller::history::operation_key(&record.resource, record.operation.as_str(), record.interval_ms);
+        executor::history::operation_key(&record.resource, record.operation.as_str(), record.interval_ms);
     let remote = record.remote_node.as_deref();
     let entry = shared.resources_of(remote).history.entry(&record.resource, &key);
     if entry.is_some_and(|entry| status_of(entry) == Some(OpStatus::Pending)) {

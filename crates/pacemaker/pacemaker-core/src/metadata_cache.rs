@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use base::Task;
-use controller::history::Digests;
 use controller::metadata::Metadata;
+use executor::history::Digests;
 use executor::{Agent, Operation, OwnAgents, Report, Stamp};
 
 /// Timeout of a `meta-data` action, in ms (as upstream).

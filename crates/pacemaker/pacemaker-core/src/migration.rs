@@ -10,7 +10,7 @@
 
 use base::{OcfExit, OpStatus, Task};
 use cib_model::status::{self, Activity, Record, ResourceHistory};
-use controller::history::migrate_to_key;
+use executor::history::migrate_to_key;
 use xml::Document;
 
 use crate::shared::Shared;

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use base::{OpStatus, Task};
-use controller::history::{Record, status_of};
+use executor::history::{Record, status_of};
 
 use crate::shared::Shared;
 

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::{NodeId, OpStatus, Task};
 use cib_model::status::Record;
-use controller::history::status_of;
 use controller::message::{Messages, Route};
+use executor::history::status_of;
 use executor::{Agent, FinishStatus, InheritedAgent, Operation, Recurrence, Report};
 use pacemaker_wire::own::controller::SUPERVISOR_RESTARTED;
 use serde::{Deserialize, Serialize};

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use base::OpStatus;
-use controller::history::status_of;
+use executor::history::status_of;
 use xml::{Document, Element, NodeId};
 
 /// Call number of these changes: the last one that upstream Pacemaker reads.

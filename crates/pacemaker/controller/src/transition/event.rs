@@ -146,7 +146,7 @@ pub(crate) fn digest(patch: Element<'_>, cib: &Document, graphs: &[Graph]) -> Di
 
 fn is_migrate_to(path: &str) -> bool {
     let ids = quoted_after(path, "lrm_resource[@id='").zip(quoted_after(path, "lrm_rsc_op[@id='"));
-    ids.is_some_and(|(resource, entry)| entry == crate::history::migrate_to_key(resource))
+    ids.is_some_and(|(resource, entry)| entry == executor::history::migrate_to_key(resource))
 }
 
 /// Of the root's attributes only quorum matters; counters and origins change all the time.

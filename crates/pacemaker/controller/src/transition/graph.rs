@@ -151,7 +151,7 @@ impl Action {
         let meta = element.child("attributes");
         let value = |name: &str| meta.and_then(|meta| meta.attr(name));
         let ms = |name: &str| value(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
-        let operation = crate::history::task_of(element)?;
+        let operation = executor::history::task_of(element)?;
         let is_notification = kind == Kind::Resource && operation == Task::Notify;
         let migrates = matches!(operation, Task::MigrateTo | Task::MigrateFrom);
         let ends = || {

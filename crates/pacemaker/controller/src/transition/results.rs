@@ -3,13 +3,13 @@
 use base::{OcfExit, OpStatus, Task};
 use cib_model::status;
 use executor::Operation;
+use executor::history::{Digests, Record};
 use xml::{Document, Element};
 
 use super::attribute_waits::Waits;
 use super::event::{Digest, OperationResult, Removal, TransitionKey, digest};
 use super::{Purpose, Transitions};
 use crate::context::{Context, Env};
-use crate::history::{Digests, Record};
 use crate::output::Level;
 
 /// Id suffix of a resource's last-failure history entry.

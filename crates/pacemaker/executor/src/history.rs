@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use base::{OpStatus, Task};
 use cib_model::status;
-use executor::Operation;
 use xml::{Document, Element};
+
+use crate::Operation;
 
 /// `rc-code` of an operation that has no result yet.
 const RC_UNKNOWN: i32 = 193;
@@ -222,7 +223,7 @@ pub fn parameters_digest<'a>(
 
 /// The digest of `part`, as the DC that sent `all` these parameters computes it. Pacemaker 3 escapes an apostrophe differently
 /// from 2.1.5, and would restart the resource again and again if the digests differed.
-pub(crate) fn digest_for_dc<'a>(
+pub fn digest_for_dc<'a>(
     part: BTreeMap<&str, &str>,
     mut all: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> String {
