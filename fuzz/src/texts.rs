@@ -2,7 +2,7 @@
 //! serialize to an equivalent form.
 
 use admin::booth::config::Booth;
-use admin::quorum::state::QuorumState;
+use admin::quorum_state::QuorumState;
 use admin::remote::KnownHosts;
 use admin::rule;
 use admin::sbd::config as sbd;

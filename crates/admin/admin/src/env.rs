@@ -227,7 +227,7 @@ impl<'a> Env<'a> {
     fn put(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
         self.store.save(before, after)?;
         if self.store.is_live() {
-            let found = crate::fencing::lint::new_findings(before, after, self.paths);
+            let found = crate::fence_lint::new_findings(before, after, self.paths);
             found
                 .into_iter()
                 .for_each(|description| self.warn(EnvReport::FencingMisconfigured { description }));

@@ -30,6 +30,7 @@ pub mod element;
 mod env;
 mod error;
 pub mod export;
+pub mod fence_lint;
 pub mod fencing;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod files;
@@ -50,6 +51,7 @@ pub mod property;
 pub mod protect;
 pub mod qdevice;
 pub mod quorum;
+pub mod quorum_state;
 pub mod remote;
 pub mod remote_node;
 pub mod report;
@@ -59,6 +61,7 @@ pub mod sbd;
 pub mod schema;
 pub mod scsi;
 pub mod service;
+pub mod settings;
 pub mod status;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod store;

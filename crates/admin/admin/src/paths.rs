@@ -1,6 +1,6 @@
 //! Locations of the files and agents of this node.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 pub use agents::catalog::AgentDirs;
 
@@ -44,9 +44,17 @@ impl Default for Paths {
             booth_dir: "/etc/booth".into(),
             qnetd_certificates: "/etc/corosync/qnetd/nssdb".into(),
             qdevice_certificates: "/etc/corosync/qdevice/net/nssdb".into(),
-            sbd_settings: crate::sbd::config::default_path(),
+            sbd_settings: sbd_settings(),
             agents: AgentDirs::default(),
             ssh: None,
         }
     }
+}
+
+/// Debian's file if it exists; otherwise the other distributions' if their directory exists.
+fn sbd_settings() -> PathBuf {
+    let files = ["/etc/default", "/etc/sysconfig"].map(|directory| Path::new(directory).join("sbd"));
+    let [debian, other] = &files;
+    let is_others = !debian.exists() && other.parent().is_some_and(Path::is_dir);
+    if is_others { other.clone() } else { debian.clone() }
 }

@@ -1,15 +1,15 @@
 //! Cluster properties.
 
-use base::iso8601::{Moment, Zone};
 use cib_model::find::section;
 use cib_model::properties::{self, Kind, PROPERTIES, Property, Use};
-use cib_model::{ClusterOptions, FIRST_SET, Pairs, id, nvset, renamed};
+use cib_model::{FIRST_SET, Pairs, id, nvset, renamed};
 use serde::Serialize;
 use xml::{Document, NodeId};
 
 use crate::export::{NvSet, Object};
 use crate::report::{common, quoted_list, strings};
 use crate::rule::Dates;
+pub use crate::settings::in_effect;
 use crate::validation::{self, Scope};
 use crate::values::seconds;
 use crate::{Env, Error, Report, Reports, reports};
@@ -45,14 +45,6 @@ pub fn set(env: &mut Env<'_>, pairs: &Pairs) -> Result<(), Error> {
         target.write(doc, pairs);
         Ok(())
     })
-}
-
-/// The values that apply now.
-pub fn in_effect(doc: &Document) -> ClusterOptions {
-    ClusterOptions::of(
-        doc,
-        Moment { epoch_s: sys::clock::now_s(), zone: Zone::Local(sys::clock::utc_offset_s) },
-    )
 }
 
 /// The set that receives a change, as it is before that change.

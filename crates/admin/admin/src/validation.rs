@@ -28,6 +28,14 @@ reports! {
 pub const ON_FAIL: &[&str] =
     &["block", "demote", "fence", "ignore", "restart", "restart-container", "standby", "stop"];
 
+/// A problem with the agent, parameters or options of an object.
+#[derive(Debug)]
+pub struct Finding {
+    pub object: String,
+    pub text: String,
+    pub is_error: bool,
+}
+
 /// What an option belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
@@ -161,7 +169,7 @@ fn check_placeholder(element: Element<'_>) -> Option<Report> {
 }
 
 /// The errors in the values that `after` has and `before` did not have. Cluster properties are left out, because
-/// [`property::set`](crate::property::set) has reported them.
+/// `property::set` has reported them.
 pub fn introduced(before: &Document, after: &Document) -> Vec<Report> {
     fn all(doc: &Document) -> impl Iterator<Item = (Option<&str>, Report)> {
         let sections = doc.root_element().child("configuration").into_iter().flat_map(Element::children);
@@ -185,9 +193,6 @@ pub fn introduced(before: &Document, after: &Document) -> Vec<Report> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::resource::{self, UpdateMeta};
-    use crate::store::MemoryStore;
-    use crate::{Env, Force, ForceFlag, Paths, Severity};
 
     /// The types are those of Pacemaker Explained.
     #[test]
@@ -211,26 +216,5 @@ mod tests {
             );
         }
         assert_eq!(check(Scope::Resource, "owner", None), None);
-    }
-
-    #[test]
-    fn a_new_invalid_value_is_refused_or_warned_about() {
-        let cib = "<cib><configuration><resources><primitive id='A' class='lsb' type='a'><meta_attributes id='m'>\
-                   <nvpair id='p' name='priority' value='high'/></meta_attributes></primitive></resources></configuration></cib>";
-        let set = |value: &str, is_strict, flags: &[ForceFlag]| {
-            let (paths, mut reports) = (Paths::default(), Vec::new());
-            let mut store = MemoryStore(Document::parse(cib).unwrap());
-            let mut request = UpdateMeta { id: "A".into(), ..UpdateMeta::default() };
-            request.meta.set("target-role", value);
-            let force = Force::flags(flags.iter().copied());
-            let env = &mut Env { is_strict, force, ..Env::new(&paths, &mut store, &mut reports) };
-            let is_ok = resource::update_meta(env, &request).is_ok();
-            assert_eq!(is_ok, store.0.to_text().contains(value));
-            (is_ok, reports.iter().filter(|report| report.severity == Severity::Warning).count())
-        };
-        assert_eq!(set("Stopped", true, &[]), (true, 0));
-        assert_eq!(set("Stoped", true, &[]), (false, 0));
-        assert_eq!(set("Stoped", true, &[ForceFlag::Force]), (true, 1));
-        assert_eq!(set("Stoped", false, &[]), (true, 1));
     }
 }

@@ -6,6 +6,7 @@ use super::Progress;
 use crate::files::{self, FileReport};
 use crate::remote::{self, Body, Host, Remedy, RemoteReport, Reply, ReplyError, Skip, Step, call_all};
 use crate::report::strings;
+pub use crate::settings::read_lossy;
 use crate::{Env, Error, Paths, Report, Reports, daemon_calls, dry_run, host, reports};
 
 const FILE_TYPE: &str = "Corosync configuration";
@@ -79,11 +80,6 @@ pub fn read(paths: &Paths) -> Result<Section, Error> {
         .map_err(|error| Report::new(ConfReport::Invalid { reason: error.to_string() }))?;
     conf.merge_repeated();
     Ok(conf)
-}
-
-/// Reads corosync.conf for its names, even if it is damaged. `None` if there is no readable file.
-pub fn read_lossy(paths: &Paths) -> Option<Section> {
-    files::read_text(&paths.corosync_conf).ok().map(|text| Section::parse_lossy(&text))
 }
 
 /// The file as it is.
@@ -215,7 +211,7 @@ pub(crate) fn distribute(env: &mut Env<'_>, conf: &Section, hosts: &[Host]) -> R
 /// The hosts which say that Corosync is not running.
 fn stopped_hosts(env: &mut Env<'_>, hosts: &[Host]) -> Result<Vec<String>, Error> {
     let is_stopped = |reply: &Reply| match reply {
-        Ok(text) | Err(ReplyError::Status { body: text, .. }) => crate::quorum::state::means_stopped(text),
+        Ok(text) | Err(ReplyError::Status { body: text, .. }) => crate::quorum_state::means_stopped(text),
         Err(_) => false,
     };
     let replies = remote::query(env, hosts, "remote/get_quorum_info", &Body::None)?;

@@ -10,7 +10,7 @@ use super::plan::{self, IpVersion};
 use super::{HostCheckReport, NewNode, PlanReport, Progress, Startup, destroy, hosts, services, setup};
 use crate::dry_run::{self, Event};
 use crate::files::FileReport;
-use crate::quorum::state::{self, Loss};
+use crate::quorum_state::{self, Loss};
 use crate::remote::{self, Body, File, Host, Remedy, Skip, Step};
 use crate::report::common::node_not_found;
 use crate::report::strings;
@@ -261,7 +261,7 @@ pub fn remove_nodes(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
             node_list: remote::names(&offline),
         }));
     }
-    match state::loss_without(env, names, &online)? {
+    match quorum_state::loss_without(env, names, &online)? {
         Loss::No => {}
         Loss::Yes => issues.push(Report::forceable(MembershipReport::QuorumLoss)),
         Loss::Unknown(reasons) => issues.push(Report::forceable(MembershipReport::QuorumUnknown { reasons })),

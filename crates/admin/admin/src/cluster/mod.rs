@@ -9,7 +9,6 @@ pub mod link;
 mod membership;
 mod options;
 mod plan;
-mod progress;
 mod rename;
 mod rename_cib;
 mod rename_running;
@@ -19,6 +18,7 @@ mod startup;
 pub mod uidgid;
 mod verify;
 
+pub use crate::remote::progress::{NodeAction, Progress};
 pub use config::{Config, ConfigUpdate, Options, generate_uuid, set_authkey, update_config};
 pub use destroy::{destroy_all, destroy_local};
 pub use hosts::HostCheckReport;
@@ -27,7 +27,6 @@ pub use membership::{
 };
 pub use options::OptionReport;
 pub use plan::{NewNode, Plan, PlanReport, check_name};
-pub use progress::{NodeAction, Progress};
 pub use rename::{RenameReport, remove_name_from_cib, rename, rename_node_in_corosync};
 pub use rename_cib::rename_node_in_cib;
 pub use rename_running::rename_running;

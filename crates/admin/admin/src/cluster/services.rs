@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::conf::{self, ConfReport};
 use super::{NodeAction, Progress, startup};
 use crate::dry_run::{self, Event};
-use crate::quorum::state::{self, Loss, QuorumState};
+use crate::quorum_state::{self, Loss, QuorumState};
 use crate::remote::{self, Body, Host, ReplyError};
 use crate::service::{self, Action};
 use crate::{Env, Error, ForceFlag, Paths, Report, Wait, host, program, qdevice, reports};
@@ -173,7 +173,7 @@ pub fn stop(env: &mut Env<'_>, target: &Target, component: Component) -> Result<
     let names = remote::names(&hosts);
     let is_everyone = conf::members(env.paths)?.iter().all(|name| names.contains(name));
     if !env.force.has(ForceFlag::Force) && !is_everyone {
-        let loss = state::loss_without(env, &names, &hosts)?;
+        let loss = quorum_state::loss_without(env, &names, &hosts)?;
         keep_quorum(env, loss, false)?;
     }
     let failures = request(env, &hosts, NodeAction::StopPacemaker)?;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use cib_model::status;
 
 use super::Progress;
-use crate::quorum::state::QuorumState;
+use crate::quorum_state::QuorumState;
 use crate::remote::{self, Body, Host, Remedy, ReplyError, Step};
 use crate::{Env, Error, Report, Wait, dry_run, reports};
 

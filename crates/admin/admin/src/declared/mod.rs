@@ -21,6 +21,7 @@ use crate::agent::Library;
 use crate::maintenance::View;
 use crate::resource::{SelfValidationReport, State, fencing_left, self_validation};
 use crate::store::StoreError;
+use crate::validation::Finding;
 use crate::{Env, Error, Report, Reports, reports, verify};
 
 reports! {
@@ -51,14 +52,6 @@ reports! {
         LeftDisabled { resources: Vec<String> } =
             Other("The resources to be deleted stay disabled. To start them: pcs resource enable {}", resources.join(" ")),
     }
-}
-
-/// A problem with the agent, parameters or options of an object.
-#[derive(Debug)]
-pub struct Finding {
-    pub object: String,
-    pub text: String,
-    pub is_error: bool,
 }
 
 #[derive(Debug)]

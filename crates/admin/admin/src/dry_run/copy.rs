@@ -9,7 +9,7 @@ use simulate::what_if::{Scenario, Trial};
 use xml::Document;
 
 use super::notes::{self, Event};
-use crate::quorum::state::QuorumState;
+use crate::quorum_state::QuorumState;
 use crate::store::{CLIENT, Store, StoreError};
 
 pub struct Copy<'a> {

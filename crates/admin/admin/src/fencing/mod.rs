@@ -1,7 +1,6 @@
 //! Fencing on request, the fencing history, and fencing levels.
 
 pub mod level;
-pub mod lint;
 
 use base::FenceAction;
 use pacemaker_client::{FenceError, FenceFailure, HistoryOf};

@@ -125,7 +125,7 @@ fn query(arguments: &[&str]) -> Result<Option<String>, Error> {
 }
 
 /// The pcsd call that returns [`client_list`], in base64.
-pub const LIST_CALL: &str = "relevo_qnetd_clients";
+pub const LIST_CALL: &str = crate::remote::ssh::QNETD_CLIENTS_CALL;
 
 /// The clusters and nodes that are connected to the server, as its tool prints them. It is empty if the server is not running.
 ///

@@ -1,16 +1,15 @@
 //! Quorum: the options in corosync.conf, the quorum device, and overrides in a running cluster.
 
 pub mod device;
-pub mod state;
 pub mod tool;
 
 use cib_model::Pairs;
 use corosync_conf::Section;
 
-use self::state::QuorumState;
 use crate::check::{Check, Force};
 use crate::cluster::OptionReport;
 use crate::cluster::conf::{self, Apply};
+use crate::quorum_state::QuorumState;
 use crate::report::{quoted_list, strings};
 use crate::{Env, Error, Report, Reports, daemon_calls, reports, sbd};
 

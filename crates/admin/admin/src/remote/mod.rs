@@ -22,6 +22,7 @@
 #[allow(clippy::disallowed_methods, reason = "a dry run is handled here")]
 pub mod client;
 mod fan_out;
+pub mod progress;
 mod report;
 pub mod responses;
 #[allow(clippy::disallowed_methods, reason = "only the client sends requests, and it handles a dry run")]

@@ -14,6 +14,8 @@ use tokio::io::AsyncWriteExt;
 
 use super::{Body, Call, Host, KnownHosts};
 
+/// The call that lists the clients of a quorum server.
+pub const QNETD_CLIENTS_CALL: &str = "relevo_qnetd_clients";
 /// The option that makes `pcsd` answer one request.
 pub const OPTION: &str = "call";
 /// Operations take a host with a token as authenticated. ssh authenticates by itself, so this one is never sent.
@@ -243,9 +245,7 @@ fn qnetd_script(request: &Request) -> Option<String> {
         |name: &str| request.fields.iter().find(|(own, _)| own == name).map(|(_, value)| quote(value));
     match request.name.as_str() {
         "qdevice_net_get_ca_certificate" => Some(format!("base64 -w0 {DATABASE}/qnetd-cacert.crt")),
-        crate::qdevice::LIST_CALL => {
-            Some("echo; corosync-qnetd-tool -l 2>/dev/null | base64 -w0; echo".into())
-        }
+        QNETD_CLIENTS_CALL => Some("echo; corosync-qnetd-tool -l 2>/dev/null | base64 -w0; echo".into()),
         "qdevice_net_sign_node_certificate" => Some(format!(
             "set -e; file=$(mktemp); trap 'rm -f \"$file\"' EXIT; echo {} | base64 -d >\"$file\"; \
              corosync-qnetd-certutil -s -c \"$file\" -n {1} >&2; base64 -w0 {DATABASE}/cluster-{1}.crt",

@@ -6,8 +6,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
 
+use super::progress::Progress;
 use super::{Body, Host, Remedy, Step, fan_out, names};
-use crate::cluster::Progress;
 use crate::{Env, Error, Report, reports};
 
 reports! {

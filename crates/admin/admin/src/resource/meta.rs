@@ -149,3 +149,33 @@ pub fn set_utilization(env: &mut Env<'_>, id: &str, utilization: &Pairs) -> Resu
         Ok(())
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use xml::Document;
+
+    use crate::resource::{self, UpdateMeta};
+    use crate::store::MemoryStore;
+    use crate::{Env, Force, ForceFlag, Paths, Severity};
+
+    #[test]
+    fn a_new_invalid_value_is_refused_or_warned_about() {
+        let cib = "<cib><configuration><resources><primitive id='A' class='lsb' type='a'><meta_attributes id='m'>\
+                   <nvpair id='p' name='priority' value='high'/></meta_attributes></primitive></resources></configuration></cib>";
+        let set = |value: &str, is_strict, flags: &[ForceFlag]| {
+            let (paths, mut reports) = (Paths::default(), Vec::new());
+            let mut store = MemoryStore(Document::parse(cib).unwrap());
+            let mut request = UpdateMeta { id: "A".into(), ..UpdateMeta::default() };
+            request.meta.set("target-role", value);
+            let force = Force::flags(flags.iter().copied());
+            let env = &mut Env { is_strict, force, ..Env::new(&paths, &mut store, &mut reports) };
+            let is_ok = resource::update_meta(env, &request).is_ok();
+            assert_eq!(is_ok, store.0.to_text().contains(value));
+            (is_ok, reports.iter().filter(|report| report.severity == Severity::Warning).count())
+        };
+        assert_eq!(set("Stopped", true, &[]), (true, 0));
+        assert_eq!(set("Stoped", true, &[]), (false, 0));
+        assert_eq!(set("Stoped", true, &[ForceFlag::Force]), (true, 1));
+        assert_eq!(set("Stoped", false, &[]), (true, 1));
+    }
+}

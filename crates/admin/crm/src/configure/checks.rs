@@ -133,8 +133,8 @@ pub(super) fn introduced(before: &Document, after: &Document) -> Vec<Finding> {
 }
 
 /// The findings that `after` has and `before` did not have, for `relevo apply`.
-pub fn introduced_findings(before: &Document, after: &Document) -> Vec<admin::declared::Finding> {
-    let convert = |it: Finding| admin::declared::Finding {
+pub fn introduced_findings(before: &Document, after: &Document) -> Vec<validation::Finding> {
+    let convert = |it: Finding| validation::Finding {
         text: it.to_string(),
         // crmsh only warns. In a file, this is usually a renamed resource that would run beside its predecessor.
         is_error: it.is_error() || matches!(it.problem, Problem::NotUnique { .. }),

@@ -14,7 +14,7 @@ pub(crate) fn check(before: &Document, after: &Document) {
     for mistake in fencer::lint::new_findings(before, after, nodes, agent_capabilities) {
         warn(&mistake.render(fencer::lint::Shell::Crm));
     }
-    if let Some(text) = admin::fencing::lint::short_token(before, after, &admin::Paths::default()) {
+    if let Some(text) = admin::fence_lint::short_token(before, after, &admin::Paths::default()) {
         warn(&text);
     }
     let old: Vec<(&str, String)> = devices(before).collect();

@@ -1,6 +1,6 @@
 //! Predicts the effect of an operation: runs it on a copy of the CIB, and asks the scheduler.
 
-use admin::fencing::lint;
+use admin::fence_lint;
 use admin::store::{MemoryStore, Store, StoreError};
 use admin::{Env, Error, reports, resource};
 use base::iso8601::Zone;
@@ -52,7 +52,7 @@ fn changed<T>(
         is_strict: env.is_strict,
         ..Env::new(env.paths, &mut copy, &mut *env.reporter)
     })?;
-    for finding in lint::new_findings(trial.cib(), &copy.0.0, env.paths) {
+    for finding in fence_lint::new_findings(trial.cib(), &copy.0.0, env.paths) {
         env.warn(PreviewReport::FencingMisconfigured { finding });
     }
     Ok(copy.0.0)

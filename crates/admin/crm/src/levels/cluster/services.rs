@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use admin::cluster::conf::{self, ConfReport};
 use admin::cluster::{self, Component, Target};
-use admin::quorum::state::QuorumState;
+use admin::quorum_state::QuorumState;
 use admin::service::{Query, State};
 use admin::{Env, ForceFlag, Paths, Wait};
 use cib_model::resource::{Kind, Resource};

@@ -6,8 +6,7 @@ use snapshot::{RingSettings, hazards};
 use xml::Document;
 
 use crate::agent::{AgentName, Library};
-use crate::cluster::conf;
-use crate::{Paths, property};
+use crate::{Paths, settings};
 
 /// The misconfigurations that a change introduces, one line each.
 pub fn new_findings(before: &Document, after: &Document, paths: &Paths) -> Vec<String> {
@@ -26,10 +25,10 @@ pub fn new_findings(before: &Document, after: &Document, paths: &Paths) -> Vec<S
 
 /// The warning for a change that enables fencing while the token timeout is too short for it.
 pub fn short_token(before: &Document, after: &Document, paths: &Paths) -> Option<String> {
-    let has_fencing = |cib| property::in_effect(cib).is_on("stonith-enabled");
+    let has_fencing = |cib| settings::in_effect(cib).is_on("stonith-enabled");
     if has_fencing(before) || !has_fencing(after) {
         return None;
     }
-    let (hazard, remedy) = hazards::short_token(&RingSettings::of(&conf::read_lossy(paths)?))?;
+    let (hazard, remedy) = hazards::short_token(&RingSettings::of(&settings::read_lossy(paths)?))?;
     Some(format!("{hazard}. Next: {remedy}"))
 }
