@@ -27,6 +27,7 @@ const LAYERS: &[&[&str]] = &[
     &["runner"],
     &["simulate", "corosync"],
     &["snapshot", "scheduler-tests"],
+    &["admin-base"],
     &["admin"],
     &["api", "web", "tools"],
     &["pcsd"],

@@ -20,7 +20,7 @@ reports! {
 
 /// The files that pcsd writes and removes on request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum File {
+pub enum File {
     CorosyncAuthkey,
     CorosyncConf,
     PacemakerAuthkey,
@@ -48,7 +48,7 @@ fn description(label: &str) -> String {
     label.replace("pacemaker_remote", "pacemaker")
 }
 
-pub(crate) fn send_files(
+pub fn send_files(
     env: &mut Env<'_>,
     hosts: &[Host],
     files: &[(File, Vec<u8>)],
@@ -71,12 +71,7 @@ pub(crate) fn send_files(
     transfer(env, hosts, "remote/put_file", request, success)?.require(Step::SendFiles, remedy)
 }
 
-pub(crate) fn remove_file(
-    env: &mut Env<'_>,
-    hosts: &[Host],
-    file: File,
-    remedy: Remedy,
-) -> Result<(), Error> {
+pub fn remove_file(env: &mut Env<'_>, hosts: &[Host], file: File, remedy: Remedy) -> Result<(), Error> {
     let (label, kind) = file.wire_names(true);
     if file != File::DisasterRecovery {
         env.info(Progress::RemovingFiles { file_list: vec![description(label)], node_list: names(hosts) });

@@ -49,7 +49,7 @@ impl FileReport {
 }
 
 /// The content of a new key file.
-pub(crate) fn random_bytes(length: usize) -> Result<Vec<u8>, Error> {
+pub fn random_bytes(length: usize) -> Result<Vec<u8>, Error> {
     let mut bytes = vec![0; length];
     getrandom::fill(&mut bytes)
         .map_err(|error| Error::failed(FileReport::NoRandomness { reason: error.to_string() }))?;

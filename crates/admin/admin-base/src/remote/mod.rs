@@ -30,7 +30,7 @@ pub mod ssh;
 mod transfer;
 
 pub use client::{Body, Call, CallEvent, Client, Reply, ReplyError};
-pub(crate) use fan_out::{
+pub use fan_out::{
     Outcome, Skip, broadcast, broadcast_quietly, call_all, call_each, calls, fan_out, json, names, online,
     query_one, responding,
 };
@@ -39,4 +39,4 @@ pub use pcsd_client::PORT;
 pub use pcsd_client::known_hosts::{Host, KnownHosts};
 pub use report::{Remedy, RemoteReport, RequestReport, Step};
 pub use transfer::TransferReport;
-pub(crate) use transfer::{File, remove_file, send_files};
+pub use transfer::{File, remove_file, send_files};

@@ -34,7 +34,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The pause between two checks in a wait that began at `start`. It grows with the wait, so that on a slow node the checks do
 /// not take the processor from the agents that they wait for.
-pub(crate) fn pause(start: Instant) -> Duration {
+pub fn pause(start: Instant) -> Duration {
     (start.elapsed() / 100).clamp(IDLE_POLL, SLOW_POLL)
 }
 

@@ -32,16 +32,16 @@ impl Env<'_> {
 }
 
 /// A response as JSON; null if it is not JSON.
-pub(crate) fn json(text: &str) -> Value {
+pub fn json(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_default()
 }
 
-pub(crate) fn names(hosts: &[Host]) -> Vec<String> {
+pub fn names(hosts: &[Host]) -> Vec<String> {
     hosts.iter().map(|host| host.name.clone()).collect()
 }
 
 /// Sends requests in parallel. `each` gets the replies as they arrive.
-pub(crate) fn call_each(
+pub fn call_each(
     env: &mut Env<'_>,
     calls: Vec<Call>,
     mut each: impl FnMut(&mut Env<'_>, String, &Reply),
@@ -65,14 +65,14 @@ pub(crate) fn call_each(
 }
 
 /// The same request for each host.
-pub(crate) fn calls(hosts: &[Host], path: &str, body: &Body, timeout: Duration) -> Vec<Call> {
+pub fn calls(hosts: &[Host], path: &str, body: &Body, timeout: Duration) -> Vec<Call> {
     hosts
         .iter()
         .map(|host| Call { host: host.clone(), path: path.into(), body: body.clone(), timeout })
         .collect()
 }
 
-pub(crate) fn call_all(
+pub fn call_all(
     env: &mut Env<'_>,
     hosts: &[Host],
     path: &str,
@@ -90,7 +90,7 @@ pub fn query(env: &mut Env<'_>, hosts: &[Host], path: &str, body: &Body) -> Resu
     call_all(env, hosts, path, body, |_, _, _| {})
 }
 
-pub(crate) fn query_one(env: &mut Env<'_>, host: &Host, path: &str, body: &Body) -> Result<Reply, Error> {
+pub fn query_one(env: &mut Env<'_>, host: &Host, path: &str, body: &Body) -> Result<Reply, Error> {
     let reply = query(env, std::slice::from_ref(host), path, body)?.into_values().next();
     reply.ok_or_else(|| Error::failed(RequestReport::NoResponse { node: host.name.clone() }))
 }
@@ -98,7 +98,7 @@ pub(crate) fn query_one(env: &mut Env<'_>, host: &Host, path: &str, body: &Body)
 /// Where a step succeeded and where it failed.
 #[derive(Debug, Default)]
 #[must_use]
-pub(crate) struct Outcome {
+pub struct Outcome {
     pub succeeded: Vec<String>,
     pub failed: Vec<String>,
 }
@@ -130,7 +130,7 @@ impl Outcome {
 }
 
 /// Sends each host its own request. Failures are reported as errors; `succeeded` gets the other responses.
-pub(crate) fn fan_out(
+pub fn fan_out(
     env: &mut Env<'_>,
     hosts: &[Host],
     path: &str,
@@ -155,7 +155,7 @@ pub(crate) fn fan_out(
 }
 
 /// Sends the same request to all hosts, and reports each failure and each success.
-pub(crate) fn broadcast<K: Kind>(
+pub fn broadcast<K: Kind>(
     env: &mut Env<'_>,
     hosts: &[Host],
     path: &str,
@@ -166,7 +166,7 @@ pub(crate) fn broadcast<K: Kind>(
 }
 
 /// The same, but only failures are reported.
-pub(crate) fn broadcast_quietly(
+pub fn broadcast_quietly(
     env: &mut Env<'_>,
     hosts: &[Host],
     path: &str,
@@ -190,7 +190,7 @@ pub fn require_cluster_scope(env: &Env<'_>) -> Result<(), Error> {
 
 /// Which hosts [`ForceFlag::SkipOffline`](crate::ForceFlag) skips.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Skip {
+pub enum Skip {
     /// Any that fails, even by refusing the token.
     Failing,
     /// Only unreachable and unknown hosts. A host that refuses the token is up, and would keep its old configuration.
@@ -198,7 +198,7 @@ pub(crate) enum Skip {
 }
 
 /// The hosts that respond, possibly none. Any other host is an error unless the caller skips it.
-pub(crate) fn responding(env: &mut Env<'_>, hosts: &[Host], skip: Skip) -> Result<Vec<Host>, Error> {
+pub fn responding(env: &mut Env<'_>, hosts: &[Host], skip: Skip) -> Result<Vec<Host>, Error> {
     let replies = query(env, hosts, "remote/check_auth", &Body::None)?;
     let (mut found, mut issues) = (Vec::new(), Reports::default());
     for host in hosts {
@@ -213,7 +213,7 @@ pub(crate) fn responding(env: &mut Env<'_>, hosts: &[Host], skip: Skip) -> Resul
 }
 
 /// The same for hosts that are about to be changed: at least one must respond.
-pub(crate) fn online(env: &mut Env<'_>, hosts: &[Host], skip: Skip) -> Result<Vec<Host>, Error> {
+pub fn online(env: &mut Env<'_>, hosts: &[Host], skip: Skip) -> Result<Vec<Host>, Error> {
     require_cluster_scope(env)?;
     let found = responding(env, hosts, skip)?;
     if found.is_empty() { Err(Report::new(RemoteReport::NoNodeAvailable).into()) } else { Ok(found) }

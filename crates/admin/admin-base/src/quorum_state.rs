@@ -29,7 +29,7 @@ pub struct Voter {
 }
 
 /// Whether output of `corosync-quorumtool`, which pcsd returns even with status 200, means that Corosync is not running.
-pub(crate) fn means_stopped(text: &str) -> bool {
+pub fn means_stopped(text: &str) -> bool {
     text.trim_start().starts_with("Cannot initialize")
 }
 
@@ -135,7 +135,7 @@ fn number(word: Option<&&str>) -> Option<u32> {
 
 /// Whether the remaining nodes lose quorum.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Loss {
+pub enum Loss {
     No,
     Yes,
     /// No node could tell, for these reasons.
@@ -143,7 +143,7 @@ pub(crate) enum Loss {
 }
 
 /// Asks the hosts what happens if the nodes `leaving` stop. Any quorate node can tell; if none is, there is no quorum to lose.
-pub(crate) fn loss_without(env: &mut Env<'_>, leaving: &[String], hosts: &[Host]) -> Result<Loss, Error> {
+pub fn loss_without(env: &mut Env<'_>, leaving: &[String], hosts: &[Host]) -> Result<Loss, Error> {
     let (mut is_lost, mut reasons) = (None, Vec::new());
     remote::call_all(env, hosts, "remote/get_quorum_info", &Body::None, |_, node, reply| match reply {
         Ok(text) if means_stopped(text) => {}

@@ -12,10 +12,10 @@ use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 
+pub use crate::phrases;
 pub use code::Code;
 pub use common::{Common, plural, strings};
 pub use force::{Force, ForceFlag};
-pub(crate) use text::phrases;
 pub use text::{did_you_mean, quoted_list};
 
 /// The fields of a report, by name.

@@ -15,7 +15,7 @@ const POLL: Duration = Duration::from_millis(250);
 const PROGRESS: Duration = Duration::from_secs(10);
 
 reports! {
-    pub(crate) enum ProcedureReport {
+    pub enum ProcedureReport {
         Running { command: String } = Other("+ {command}"),
         Undoing = Other("Undoing the changes, because a step has failed"),
         Unsupported { node: String } = Other("{node} cannot be inspected, because it runs another pcsd or an older Relevo"),
@@ -26,7 +26,7 @@ reports! {
 }
 
 /// What will be true when a procedure has succeeded.
-pub(crate) struct Goal {
+pub struct Goal {
     /// It completes the sentence "Verifying that".
     pub statement: String,
     pub timeout_s: u64,
@@ -35,7 +35,7 @@ pub(crate) struct Goal {
 }
 
 /// Why a goal is not reached. The `?` operator turns an [`Error`] into `NotYet`.
-pub(crate) enum Unmet {
+pub enum Unmet {
     NotYet(Error),
     /// Waiting would not help, and might prolong an outage.
     Failed(Error),
@@ -48,7 +48,7 @@ impl From<Error> for Unmet {
 }
 
 /// Announces a goal, and repeats `observe` until the goal is reached, has failed or has timed out.
-pub(crate) fn verify<T>(
+pub fn verify<T>(
     env: &mut Env<'_>,
     goal: &Goal,
     observe: impl FnMut(&mut Env<'_>) -> Result<T, Unmet>,
@@ -58,7 +58,7 @@ pub(crate) fn verify<T>(
 }
 
 /// Waits until `condition` has held for `settle_s` without interruption. Its error says what is still missing.
-pub(crate) fn wait<T>(
+pub fn wait<T>(
     env: &mut Env<'_>,
     timeout_s: u64,
     settle_s: u64,
@@ -104,7 +104,7 @@ fn poll<T>(
 }
 
 /// The answers of these hosts to one of Relevo's own pcsd calls, in their order.
-pub(crate) fn inspect<T: serde::de::DeserializeOwned>(
+pub fn inspect<T: serde::de::DeserializeOwned>(
     env: &mut Env<'_>,
     hosts: &[Host],
     call: &str,
@@ -126,7 +126,7 @@ pub(crate) fn inspect<T: serde::de::DeserializeOwned>(
 }
 
 /// Announces and runs each step, then verifies the result. A failure is reported, and gives the steps to undo.
-pub(crate) fn run<'a, S: std::fmt::Display>(
+pub fn run<'a, S: std::fmt::Display>(
     env: &mut Env<'_>,
     steps: &'a [S],
     run_step: impl Fn(&mut Env<'_>, &S) -> Result<(), Error>,
@@ -145,7 +145,7 @@ pub(crate) fn run<'a, S: std::fmt::Display>(
 }
 
 /// Runs an operation, and drops the reports that concern only someone who runs it by hand.
-pub(crate) fn without(
+pub fn without(
     env: &mut Env<'_>,
     is_dropped: fn(&Report) -> bool,
     operation: impl FnOnce(&mut Env<'_>) -> Result<(), Error>,
@@ -157,7 +157,7 @@ pub(crate) fn without(
 }
 
 /// Reports a failure as a warning, since undoing goes on. Returns whether there was none.
-pub(crate) fn attempt(env: &mut Env<'_>, action: impl FnOnce(&mut Env<'_>) -> Result<(), Error>) -> bool {
+pub fn attempt(env: &mut Env<'_>, action: impl FnOnce(&mut Env<'_>) -> Result<(), Error>) -> bool {
     let Err(error) = action(env) else { return true };
     for report in error.into_reports() {
         env.report(Report { severity: Severity::Warning, ..report });
@@ -166,7 +166,7 @@ pub(crate) fn attempt(env: &mut Env<'_>, action: impl FnOnce(&mut Env<'_>) -> Re
 }
 
 /// Options as the words of a command, each after a space, and without secrets.
-pub(crate) fn words(pairs: &Pairs) -> String {
+pub fn words(pairs: &Pairs) -> String {
     pairs
         .iter()
         .map(|(name, value)| format!(" {name}={}", base::shell::word(&base::shown_value(name, value))))

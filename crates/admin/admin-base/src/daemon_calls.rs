@@ -153,7 +153,7 @@ pub fn change_stored(cib: &mut Cib, before: &Document, after: &Document) -> Resu
 }
 
 /// The numbers of Corosync's links to another node that are configured but do not work.
-pub(crate) fn failed_links(node: NodeId) -> Result<Vec<u8>, corosync_client::Error> {
+pub fn failed_links(node: NodeId) -> Result<Vec<u8>, corosync_client::Error> {
     let mut corosync = Cfg::open()?;
     if corosync.local_node()? == node {
         return Ok(Vec::new());

@@ -17,7 +17,7 @@ phrases! {
 
 impl Action {
     /// The present and the past participle.
-    pub(crate) fn participles(self) -> (&'static str, &'static str) {
+    pub fn participles(self) -> (&'static str, &'static str) {
         match self {
             Action::Start => ("Starting", "started"),
             Action::Stop => ("Stopping", "stopped"),

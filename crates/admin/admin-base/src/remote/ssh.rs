@@ -140,7 +140,7 @@ impl Ssh {
         self.addresses.insert(name.into(), if resolves { name } else { address }.into());
     }
 
-    pub(crate) fn known_hosts(&self) -> KnownHosts {
+    pub fn known_hosts(&self) -> KnownHosts {
         let mut known = KnownHosts::default();
         for (name, address) in &self.addresses {
             known.hosts.insert(

@@ -60,11 +60,11 @@ impl ReplyError {
         })
     }
 
-    pub(crate) fn warning(&self) -> Report {
+    pub fn warning(&self) -> Report {
         Report { severity: crate::Severity::Warning, ..self.report() }
     }
 
-    pub(crate) fn skippable(&self) -> Report {
+    pub fn skippable(&self) -> Report {
         Report { forceable: true, flag: crate::ForceFlag::SkipOffline, ..self.report() }
     }
 }

@@ -15,6 +15,7 @@ pub fn did_you_mean<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str
 }
 
 /// Declares an enum without fields for use as a field of a report. `Display` gives its phrase, and the payload has its name.
+#[macro_export]
 macro_rules! phrases {
     ($(#[$meta:meta])* $visibility:vis enum $name:ident { $($(#[$variant_meta:meta])* $variant:ident = $text:literal),* $(,)? }) => {
         $(#[$meta])*
@@ -33,5 +34,3 @@ macro_rules! phrases {
         }
     };
 }
-
-pub(crate) use phrases;

@@ -185,7 +185,7 @@ pub fn missing(name: &str) -> Error {
     }
 }
 
-pub(crate) fn failed(name: &str, error: &std::io::Error) -> Error {
+pub fn failed(name: &str, error: &std::io::Error) -> Error {
     Error::failed(ProgramReport::Failed { command: name.into(), reason: error.to_string() })
 }
 
