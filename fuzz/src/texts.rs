@@ -95,7 +95,7 @@ pub fn files(data: &[u8]) {
 pub fn vip(data: &[u8]) {
     let Some(text) = text(data) else { return };
     let mut lines = text.split('\n').map(str::to_string);
-    let request = admin::vip::Request {
+    let request = vip::Request {
         addresses: lines.next().into_iter().collect(),
         checks: lines.next().into_iter().collect(),
         service: lines.next(),
@@ -108,7 +108,7 @@ pub fn vip(data: &[u8]) {
 
 /// keepalived.conf. The text after a form feed is the content of every included file.
 pub fn keepalived(data: &[u8]) {
-    use admin::vip::keepalived::{Host, Translation};
+    use vip::keepalived::{Host, Translation};
 
     let Some(text) = text(data) else { return };
     let (main, included) = text.split_once('\x0c').unwrap_or((text, ""));

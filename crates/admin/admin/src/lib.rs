@@ -39,7 +39,6 @@ pub mod scsi;
 pub mod status;
 pub mod tag;
 pub mod verify;
-pub mod vip;
 pub mod warnings;
 
 pub use admin_base::{

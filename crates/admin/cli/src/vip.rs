@@ -1,17 +1,17 @@
-//! `relevo vip`: the command line of [`admin::vip`].
+//! `relevo vip`: the command line of [`vip`].
 
 use std::path::Path;
 
 use admin::cluster::conf;
 use admin::remote::ssh::Ssh;
-use admin::vip::keepalived::{self, Takeover};
-use admin::vip::{self, CheckOptions, Plan, Request, Role};
 use admin::{ForceFlag, host, reports};
 use base::ExitCode;
 use pcs::context::Context;
 use pcs::report::{Failure, Outcome};
 use pcs::standalone;
 use serde_json::json;
+use vip::keepalived::{self, Takeover};
+use vip::{CheckOptions, Plan, Request, Role};
 
 use crate::call::UsageError;
 use crate::definition::{Command, Form, JSON, Opt, YES};

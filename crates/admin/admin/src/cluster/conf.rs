@@ -62,7 +62,7 @@ pub(crate) enum Apply {
 
 /// What to do about nodes without a name, which cannot be contacted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Nameless {
+pub enum Nameless {
     /// The cluster would split if they missed the change.
     Refused,
     Omitted,
@@ -155,7 +155,7 @@ pub(crate) fn check_names(conf: &Section, nameless: Nameless) -> Option<Report> 
 }
 
 /// The nodes for an operation on all of them; at least one.
-pub(crate) fn hosts(env: &mut Env<'_>, conf: &Section, nameless: Nameless) -> Result<Vec<Host>, Error> {
+pub fn hosts(env: &mut Env<'_>, conf: &Section, nameless: Nameless) -> Result<Vec<Host>, Error> {
     let found = named_hosts(env.paths, conf)?;
     let mut issues = Reports(check_names(conf, nameless).into_iter().collect());
     if found.is_empty() {

@@ -42,7 +42,7 @@ reports! {
 type States = BTreeMap<String, Value>;
 
 /// Queries the hosts. One that gives no valid response is an error in `issues`.
-pub(crate) fn query(env: &mut Env<'_>, hosts: &[Host], issues: &mut Reports) -> Result<States, Error> {
+pub fn query(env: &mut Env<'_>, hosts: &[Host], issues: &mut Reports) -> Result<States, Error> {
     let mut states = States::new();
     for (node, reply) in remote::query(env, hosts, "remote/check_host", &Body::None)? {
         match reply.map(|text| serde_json::from_str(&text)) {
@@ -55,7 +55,7 @@ pub(crate) fn query(env: &mut Env<'_>, hosts: &[Host], issues: &mut Reports) -> 
 }
 
 /// The signs that a host belongs to a cluster already.
-pub(crate) fn in_use(name: &str, state: &Value) -> impl Iterator<Item = HostCheckReport> {
+pub fn in_use(name: &str, state: &Value) -> impl Iterator<Item = HostCheckReport> {
     let is_running = |service: &&str| state["services"][service]["running"] == true;
     let service_list = strings(["corosync", "pacemaker", "pacemaker_remote"].into_iter().filter(is_running));
     let running = (!service_list.is_empty())

@@ -4,7 +4,7 @@ pub mod cib;
 pub mod conf;
 mod config;
 mod destroy;
-pub(crate) mod hosts;
+pub mod hosts;
 pub mod link;
 mod membership;
 mod options;

@@ -13,7 +13,7 @@ pub(super) fn conflicts(cib: &Document) -> Vec<Finding> {
     let Ok(mut kernel) = Rtnl::open() else { return Vec::new() };
     let (links, addresses) = (kernel.links().unwrap_or_default(), kernel.addresses().unwrap_or_default());
     let mut held = Vec::new();
-    for vip in admin::vip::list(cib) {
+    for vip in vip::list(cib) {
         // A cloned address is on several nodes by design.
         let is_cloned = Resource::find(cib, &vip.id).and_then(Resource::wrapper).is_some();
         for address in addresses.iter().filter(|address| vip.addresses.contains(&address.ip) && !is_cloned) {

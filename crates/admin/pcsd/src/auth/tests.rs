@@ -19,8 +19,8 @@ fn remote_calls() -> Vec<&'static str> {
         crate::node::logs::CALL,
         admin::maintenance::inquiry::CALL,
         admin::protect::survey::CALL,
-        admin::vip::survey::CALL,
-        admin::vip::legacy_survey::CALL,
+        vip::survey::CALL,
+        vip::legacy_survey::CALL,
         admin::qdevice::ENSURE_CALL,
         admin::qdevice::LIST_CALL,
     ];

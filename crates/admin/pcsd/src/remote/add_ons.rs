@@ -60,15 +60,13 @@ pub async fn call(name: &str, form: &HashMap<String, String>, user: &User) -> Op
             let disk = form.get("disk").filter(|path| !path.is_empty()).cloned();
             local(user, LocalOperation::Survey(disk), "").await
         }
-        admin::vip::survey::CALL => {
-            match form.get("data_json").and_then(|text| serde_json::from_str(text).ok()) {
-                Some(question) => local(user, LocalOperation::VipSurvey(question), "").await,
-                None => Answer::bad("Invalid input data format"),
-            }
-        }
-        admin::vip::legacy_survey::CALL => {
+        vip::survey::CALL => match form.get("data_json").and_then(|text| serde_json::from_str(text).ok()) {
+            Some(question) => local(user, LocalOperation::VipSurvey(question), "").await,
+            None => Answer::bad("Invalid input data format"),
+        },
+        vip::legacy_survey::CALL => {
             let question = form.get("data_json").and_then(|text| serde_json::from_str(text).ok());
-            match question.map(admin::vip::survey::Question::LegacySurvey) {
+            match question.map(vip::survey::Question::LegacySurvey) {
                 Some(question) => local(user, LocalOperation::VipSurvey(question), "").await,
                 None => Answer::bad("Invalid input data format"),
             }

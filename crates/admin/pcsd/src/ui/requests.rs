@@ -146,7 +146,7 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
             disk: form.optional("disk"),
             watchdog: false,
         })),
-        name @ ("vip" | "vip-update") => Operation::Cluster(C::AddVirtualIp(Box::new(admin::vip::Request {
+        name @ ("vip" | "vip-update") => Operation::Cluster(C::AddVirtualIp(Box::new(vip::Request {
             addresses: text("ip").split_whitespace().map(str::to_string).collect(),
             id: (name == "vip-update").then(|| text("resource")),
             service: form.optional("service"),

@@ -1,8 +1,8 @@
 //! The actions on a virtual IP, which treat its resources as one service.
 
-use admin::vip::Request;
-use cib_model::vip::{self, Part, VirtualIp};
+use cib_model::vip::{Part, VirtualIp};
 use privileges::Privilege;
+use vip::Request;
 use web::{ClusterState, Form, Language, Panel, Rights};
 
 use crate::ui::actions::snapshot;
@@ -11,7 +11,7 @@ use crate::ui::live_state::Observed;
 /// The virtual IP whose address is the form's resource.
 fn of_form<'a>(shown: &'a Observed, form: &Form) -> Option<VirtualIp<'a>> {
     let ClusterState::Running(running) = &shown.scene else { return None };
-    vip::all(&running.cib)
+    cib_model::vip::all(&running.cib)
         .into_iter()
         .find(|it| it.parts(Part::Address).any(|one| one.id() == form.text("resource")))
 }

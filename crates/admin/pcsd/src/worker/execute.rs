@@ -72,8 +72,8 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         }
         Operation::RemoveNotification(id) => admin::notification::remove(env, &id),
         Operation::TestNotification(id) => admin::notification::test(env, &id),
-        Operation::MoveVirtualIp { id, node } => admin::vip::move_to(env, &id, node.as_deref()).map(drop),
-        Operation::RemoveVirtualIp(id) => admin::vip::remove(env, &id),
+        Operation::MoveVirtualIp { id, node } => vip::move_to(env, &id, node.as_deref()).map(drop),
+        Operation::RemoveVirtualIp(id) => vip::remove(env, &id),
         Operation::RestoreCheckpoint(number) => admin::checkpoint::restore(env, &number),
         Operation::SilenceWarning(key) => admin::warnings::silence(env, &[key]),
         Operation::UnsilenceWarning(key) => admin::warnings::unsilence(env, &[key]),
@@ -382,8 +382,8 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
         }
         C::DisableSbd => sbd::disable(env),
         C::AddVirtualIp(request) => {
-            let plan = admin::vip::plan(env, &request)?;
-            admin::vip::apply(env, &plan)
+            let plan = vip::plan(env, &request)?;
+            vip::apply(env, &plan)
         }
         C::Protect(request) => {
             let (plan, _) = plan_protection(env, &request)?;

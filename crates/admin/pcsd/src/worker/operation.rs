@@ -285,7 +285,7 @@ pub enum ClusterOperation {
     DisableSbd,
     /// Sets up fencing. The caller has obtained the user's confirmation.
     Protect(admin::protect::Request),
-    AddVirtualIp(Box<admin::vip::Request>),
+    AddVirtualIp(Box<vip::Request>),
 }
 
 impl ClusterOperation {
@@ -321,7 +321,7 @@ pub enum LocalOperation {
     /// Returns what this host offers for fencing, including the disk at this path.
     Survey(Option<String>),
     /// Returns whether this host can serve a virtual IP. It runs the check as root.
-    VipSurvey(admin::vip::survey::Question),
+    VipSurvey(vip::survey::Question),
     EnsureQnetd,
     /// Returns the clients of qnetd, in base64.
     ListQnetdClients,

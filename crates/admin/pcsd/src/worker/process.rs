@@ -104,7 +104,7 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
             Ok(json!(findings.chain([web::Effect { text: plan.risk(), is_loss: true }]).collect::<Vec<_>>()))
         }
         Request::PlanVirtualIp(request) => {
-            let plan = admin::vip::plan(&mut Env { is_strict: true, ..env }, &request)?;
+            let plan = vip::plan(&mut Env { is_strict: true, ..env }, &request)?;
             Ok(json!(web::Plan {
                 steps: plan.steps.iter().map(ToString::to_string).collect(),
                 notes: plan.notes

@@ -22,7 +22,7 @@ pub enum Request {
     /// Returns the findings and commands of `relevo protect` as a list of [`web::Effect`].
     PlanProtection(admin::protect::Request),
     /// Returns the [`web::Plan`] of `relevo vip add`.
-    PlanVirtualIp(Box<admin::vip::Request>),
+    PlanVirtualIp(Box<vip::Request>),
     /// Returns the body of `/manage/state.json`.
     ClusterState,
     /// Returns a [`NodeStatus`].

@@ -4,6 +4,8 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use admin::remote::{Body, Host};
+use admin::{Env, Error, Paths, procedure};
 use agents::command_line::CommandLine;
 use agents::healthcheck::{Check, DEFAULT_TIMEOUT_MS, own_addresses};
 use agents::installed::Installed;
@@ -17,8 +19,6 @@ use super::Request;
 use super::keepalived::{Control, daemon};
 use super::plan::PlanReport;
 use super::request::{Address, Wanted};
-use crate::remote::{Body, Host};
-use crate::{Env, Error, Paths, procedure};
 
 /// The pcsd call that answers a [`Question`], given as `data_json`.
 pub const CALL: &str = "relevo_vip_node";
@@ -181,7 +181,7 @@ fn require_free(link: &Link, ip: IpAddr, assigned: &[rtnl::Address]) -> Result<(
 impl Survey {
     pub fn of_this_host(paths: &Paths, wanted: &Wanted<'_>) -> Survey {
         let mut survey = Survey {
-            host_name: crate::remote::ssh::host_name(),
+            host_name: admin::remote::ssh::host_name(),
             has_notify_agent: true,
             ..Survey::default()
         };

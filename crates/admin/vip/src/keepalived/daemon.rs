@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
+use admin::service::{self, State};
+use admin::{files, program};
 use serde::{Deserialize, Serialize};
 use sys::rtnl::Rtnl;
 
 use super::{Service, read};
-use crate::service::{self, State};
-use crate::{files, program};
 
 const NAME: &str = "keepalived";
 const DEFAULT_FILE: &str = "/etc/keepalived/keepalived.conf";
@@ -39,7 +39,7 @@ pub enum Control {
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(in crate::vip) struct Inspection {
+pub(crate) struct Inspection {
     pub host_name: String,
     pub is_running: bool,
     pub is_enabled: bool,
@@ -224,7 +224,7 @@ pub(super) fn config_id() -> Option<String> {
 }
 
 /// The virtual IPs of a running keepalived, which must not be mistaken for the host's own addresses.
-pub(in crate::vip) fn managed_addresses() -> Vec<IpAddr> {
+pub(crate) fn managed_addresses() -> Vec<IpAddr> {
     let translation = Process::find().ok().flatten().and_then(|process| read(&process.file()).ok());
     translation
         .iter()
@@ -238,10 +238,10 @@ fn addresses() -> io::Result<Vec<IpAddr>> {
 }
 
 /// Reads the file of the running keepalived, or else `fallback` if that exists.
-pub(in crate::vip) fn inspect(fallback: &Path) -> io::Result<Inspection> {
+pub(crate) fn inspect(fallback: &Path) -> io::Result<Inspection> {
     let process = Process::find()?;
     let mut found = Inspection {
-        host_name: crate::remote::ssh::host_name(),
+        host_name: admin::remote::ssh::host_name(),
         is_running: process.is_some(),
         is_enabled: service::any(State::Enabled, &[NAME]),
         addresses: addresses()?,
@@ -327,7 +327,7 @@ fn start() -> io::Result<()> {
 }
 
 impl Control {
-    pub(in crate::vip) fn run(&self) -> io::Result<()> {
+    pub(crate) fn run(&self) -> io::Result<()> {
         match self {
             Control::Stop(addresses) => stop(addresses),
             Control::AwaitExit => await_exit().and_then(|()| await_scripts()),

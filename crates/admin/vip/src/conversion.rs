@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use admin::{Report, Reports, reports};
 use cib_model::constraint::Constraint;
 use cib_model::vip::{Level, Part, VirtualIp};
-
-use crate::{Report, Reports, reports};
 
 reports! {
     enum ConversionReport {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
+use admin::Error;
 use agents::command_line::CommandLine;
 use agents::healthcheck::{COUNTS, Check};
 use agents::vip_route;
@@ -10,9 +11,8 @@ use cib_model::id;
 
 use super::syntax::{self, Directive};
 use super::{Files, Finding, Host, Outcome, Service, Translation, keywords, scripts};
-use crate::Error;
-use crate::vip::request::{Address, TimedCheck};
-use crate::vip::{Millis, Request, Role};
+use crate::request::{Address, TimedCheck};
+use crate::{Millis, Request, Role};
 
 const DEFAULT_PRIORITY: u8 = 100;
 const DEFAULT_INTERVAL: Millis = Millis(1_000);

@@ -2,6 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use admin::cluster::{self, ConfigUpdate, Setup, Startup, Target};
+use admin::procedure::{self, ProcedureReport, attempt, without};
+use admin::resource::{self, Delete, State};
+use admin::{Env, Error, Force, ForceFlag, Report, Severity, host, property, reports};
 use cib_model::resource::Resource;
 use cib_model::vip::{self, CheckResult, Level, Part};
 use cib_model::{Pairs, find, id, nodes, status};
@@ -13,10 +17,6 @@ use super::keepalived::{self, Control};
 use super::plan::failure_on_all;
 use super::survey::{self, Question};
 use super::{Plan, Request, SETTLE, Step, new_cluster, pairs};
-use crate::cluster::{self, ConfigUpdate, Setup, Startup, Target};
-use crate::procedure::{self, ProcedureReport, attempt, without};
-use crate::resource::{self, Delete, State};
-use crate::{Env, Error, Force, ForceFlag, Report, Severity, host, property, reports};
 
 /// How long a service that has just started may take to pass its check.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(15);

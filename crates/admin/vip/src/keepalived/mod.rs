@@ -24,7 +24,7 @@ pub use syntax::{Files, Location, SyntaxError};
 pub use takeover::Takeover;
 
 use super::{Millis, Request};
-use crate::{Error, reports};
+use admin::{Error, reports};
 
 /// keepalived runs scripts as this user if it exists.
 const SCRIPT_USER: &str = "keepalived_script";
@@ -146,7 +146,7 @@ fn matching_files(pattern: &str) -> Result<Vec<(PathBuf, String)>, String> {
 /// If it cannot be read, or defines nothing.
 pub fn read(path: &Path) -> Result<Translation, Error> {
     let unreadable = |reason| Error::failed(ReadReport::Unreadable { reason });
-    let name = crate::remote::ssh::host_name().split('.').next().unwrap_or_default().to_string();
+    let name = admin::remote::ssh::host_name().split('.').next().unwrap_or_default().to_string();
     let host = Host {
         config_id: daemon::config_id().unwrap_or(name.clone()),
         name,

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeSet;
 
+use admin::constraint::order::Action;
+use admin::{Error, reports};
 use agents::healthcheck::{DEFAULT_TIMEOUT_MS, TIMES_MS, stable_attribute};
 use agents::vip_hook;
 use agents::vip_notify::{self, Role};
@@ -17,8 +19,6 @@ use xml::Document;
 use super::edit::{Edit, Primitive, Tie};
 use super::request::{Address, Millis, TimedCheck, Wanted, default_rise};
 use super::{fast, manage, pairs};
-use crate::constraint::order::Action;
-use crate::{Error, reports};
 
 /// A failed start is tried again after this time.
 const RETRY: (&str, &str) = ("failure-timeout", "60s");

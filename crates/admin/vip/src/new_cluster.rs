@@ -2,6 +2,10 @@
 
 use std::net::IpAddr;
 
+use admin::cluster::{self, NewNode, conf};
+use admin::procedure::{self, Goal};
+use admin::remote::{self, Host};
+use admin::{Env, Error, Report, daemon_calls, reports};
 use cib_model::resource::Resource;
 use cib_model::{properties, status};
 use xml::Document;
@@ -9,10 +13,6 @@ use xml::Document;
 use super::plan::PlanReport;
 use super::survey::Survey;
 use super::{Step, pairs};
-use crate::cluster::{self, NewNode, conf};
-use crate::procedure::{self, Goal};
-use crate::remote::{self, Host};
-use crate::{Env, Error, Report, daemon_calls, reports};
 
 pub(super) const NAME: &str = "relevo";
 /// The UDP port of the first link. Each further link has the next one.

@@ -3,14 +3,14 @@
 use std::fmt;
 use std::net::IpAddr;
 
+use admin::cluster;
+use admin::procedure::words;
 use base::shell::word;
 use cib_model::Pairs;
 
 use super::Request;
 use super::edit::Edit;
 use super::keepalived::Holder;
-use crate::cluster;
-use crate::procedure::words;
 
 /// `Display` gives the command.
 #[derive(Debug, Clone, PartialEq, Eq)]

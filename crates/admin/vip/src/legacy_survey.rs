@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use admin::Paths;
 use agents::healthcheck::Check;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -9,7 +10,6 @@ use serde_json::{Value, json};
 use super::Request;
 use super::request::Address;
 use super::survey::{Problem, Survey};
-use crate::Paths;
 
 /// The pcsd call that answers a [`Question`], given as `data_json`.
 pub const CALL: &str = "relevo_vip_survey";

@@ -3,16 +3,16 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use admin::procedure::{self, Goal, Unmet};
+use admin::{Env, Error, host, reports};
 use cib_model::status;
 use cib_model::vip::{self, CheckResult};
 use xml::Document;
 
 use super::Control;
 use super::daemon::Inspection;
-use crate::procedure::{self, Goal, Unmet};
-use crate::vip::plan::PlanReport;
-use crate::vip::survey::{self, Question};
-use crate::{Env, Error, host, reports};
+use crate::plan::PlanReport;
+use crate::survey::{self, Question};
 
 /// Long enough for an election of VRRP, and for a check to recover after a notify script has started its service.
 const TIMEOUT_S: u64 = 20;
@@ -29,14 +29,14 @@ reports! {
 /// A virtual IP, and the node on which keepalived has it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Holder {
-    pub(in crate::vip) id: String,
-    pub(in crate::vip) node: String,
-    pub(in crate::vip) addresses: Vec<IpAddr>,
+    pub(crate) id: String,
+    pub(crate) node: String,
+    pub(crate) addresses: Vec<IpAddr>,
     /// The required checks that apply only after the takeover.
-    pub(in crate::vip) postponed_checks: Vec<String>,
+    pub(crate) postponed_checks: Vec<String>,
 }
 
-pub(in crate::vip) fn control(env: &mut Env<'_>, nodes: &[String], control: Control) -> Result<(), Error> {
+pub(crate) fn control(env: &mut Env<'_>, nodes: &[String], control: Control) -> Result<(), Error> {
     let hosts = host::find_all(env.paths, nodes)?;
     survey::ask::<()>(env, &hosts, &Question::ControlKeepalived(control)).map(drop)
 }
@@ -47,11 +47,7 @@ fn inspect(env: &mut Env<'_>, nodes: &[String]) -> Result<Vec<(String, Inspectio
 }
 
 /// Waits until keepalived has one of the addresses on one of these nodes.
-pub(in crate::vip) fn await_master(
-    env: &mut Env<'_>,
-    nodes: &[String],
-    addresses: &[IpAddr],
-) -> Result<(), Error> {
+pub(crate) fn await_master(env: &mut Env<'_>, nodes: &[String], addresses: &[IpAddr]) -> Result<(), Error> {
     procedure::wait(env, TIMEOUT_S, 0, |env| {
         let found = inspect(env, nodes)?;
         let is_held = found.iter().flat_map(|(_, one)| &one.addresses).any(|ip| addresses.contains(ip));
@@ -116,11 +112,7 @@ fn require_health(cib: &Document, nodes: &[String], holders: &[Holder]) -> Resul
     Ok(())
 }
 
-pub(in crate::vip) fn verify_holders(
-    env: &mut Env<'_>,
-    nodes: &[String],
-    holders: &[Holder],
-) -> Result<(), Error> {
+pub(crate) fn verify_holders(env: &mut Env<'_>, nodes: &[String], holders: &[Holder]) -> Result<(), Error> {
     let goal =
         Goal { statement: "only its holder has each address".into(), timeout_s: TIMEOUT_S, settle_s: 0 };
     procedure::verify(env, &goal, |env| {

@@ -3,18 +3,17 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use admin::constraint::order::Action;
+use admin::procedure::words;
+use admin::report::common;
+use admin::rule::{self, Allowed};
+use admin::{Error, Reports, reports};
 use base::shell::word;
 use cib_model::constraint::{self, Kind};
 use cib_model::nvset::{self, SetKind};
 use cib_model::resource::Resource;
 use cib_model::{Pairs, find, id};
 use xml::{Document, Element, NodeId};
-
-use crate::constraint::order::Action;
-use crate::procedure::words;
-use crate::report::common;
-use crate::rule::{self, Allowed};
-use crate::{Error, Reports, reports};
 
 const PIN_SECONDS: i64 = 180;
 

@@ -2,6 +2,10 @@
 
 use std::net::IpAddr;
 
+use admin::cluster::conf::{self, Nameless};
+use admin::remote::{self, Host};
+use admin::report::common;
+use admin::{Env, Error, ForceFlag, Report, Reports, host, property, reports};
 use cib_model::id;
 use cib_model::resource::Resource;
 use cib_model::vip::{self, VirtualIp};
@@ -18,10 +22,6 @@ use super::manage::{self, node_named};
 use super::request::{Address, TimedCheck, Wanted, is_gateway, shown};
 use super::survey::{self, Problem, Question, Survey};
 use super::{Request, Role, Step, conversion, fast, new_cluster};
-use crate::cluster::conf::{self, Nameless};
-use crate::remote::{self, Host};
-use crate::report::common;
-use crate::{Env, Error, ForceFlag, Report, Reports, host, property, reports};
 
 const NO_FENCING: &str = "This cluster has no fencing. If the nodes lose contact with each other, or one hangs, two of them can \
     hold the address until contact returns. Do not add shared storage or a database before you have run 'relevo protect'.";

@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::Path;
 
+use admin::cluster::conf;
+use admin::{Env, Error, Report, Reports, reports};
+
 use super::daemon::Inspection;
 use super::{Service, Translation, weights};
-use crate::cluster::conf;
-use crate::vip::plan::{self, Planner};
-use crate::vip::request::Address;
-use crate::vip::survey::{self, Question};
-use crate::vip::{Plan, Request, Role, Step};
-use crate::{Env, Error, Report, Reports, reports};
+use crate::plan::{self, Planner};
+use crate::request::Address;
+use crate::survey::{self, Question};
+use crate::{Plan, Request, Role, Step};
 
 reports! {
     enum TakeoverReport {
@@ -67,7 +68,7 @@ fn commands(request: &Request) -> BTreeSet<&String> {
 }
 
 fn is_local(inspection: &Inspection) -> bool {
-    inspection.host_name == crate::remote::ssh::host_name()
+    inspection.host_name == admin::remote::ssh::host_name()
 }
 
 fn counterpart<'a>(inspection: &'a Inspection, request: &Request) -> Option<&'a Service> {
@@ -219,7 +220,7 @@ impl Takeover {
     /// keepalived keeps serving until the cluster and the checks run. Its backups stop first, so that none takes over.
     ///
     /// # Errors
-    /// As [`crate::vip::plan`].
+    /// As [`crate::plan`].
     pub fn plan(&self, env: &mut Env<'_>) -> Result<Plan, Error> {
         let addresses: Vec<IpAddr> = self.requests.iter().flat_map(ips).collect();
         let is_master = |found: &Inspection| found.addresses.iter().any(|ip| addresses.contains(ip));

@@ -5,6 +5,8 @@ use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
+use admin::report::common;
+use admin::{Error, reports};
 use agents::command_line::CommandLine;
 use agents::healthcheck::{COUNTS, Check, DEFAULT_TIMEOUT_MS, TIMES_MS};
 use agents::vip_notify::Role;
@@ -15,8 +17,6 @@ use cib_model::vip::{Part, VirtualIp};
 use serde::{Deserialize, Serialize};
 
 use super::fast;
-use crate::report::common;
-use crate::{Error, reports};
 
 /// With three, another node has a whole interval to report a common failure before this one counts as failed.
 const DEFAULT_FALL: u32 = 3;

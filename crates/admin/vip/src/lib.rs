@@ -4,6 +4,8 @@
 //! [`apply`] runs the steps that are left, and undoes them if one fails. Nothing is stored outside the CIB, from which
 //! [`cib_model::vip`] reads a virtual IP back.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
+
 mod apply;
 mod conversion;
 mod edit;
@@ -28,7 +30,7 @@ pub use request::{CheckOptions, Millis, Request};
 pub use step::Step;
 
 /// How long the cluster may take to settle after a step. A systemd unit has 100 s to start.
-const SETTLE: crate::Wait = crate::Wait::Seconds(120);
+const SETTLE: admin::Wait = admin::Wait::Seconds(120);
 
 fn pairs(all: &[(&str, &str)]) -> cib_model::Pairs {
     cib_model::Pairs(all.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect())

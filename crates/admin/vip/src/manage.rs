@@ -2,6 +2,10 @@
 
 use std::net::IpAddr;
 
+use admin::cluster::conf;
+use admin::procedure::{attempt, without};
+use admin::resource::{self, Delete, MoveAutoclean, State};
+use admin::{Env, Error, property, reports};
 use cib_model::resource::Resource;
 use cib_model::vip::{self, CheckResult, Level, Part};
 use cib_model::{constraint, nodes, status};
@@ -9,10 +13,6 @@ use xml::Document;
 
 use super::apply::{is_detail, run_all};
 use super::{Request, SETTLE, fast, layout};
-use crate::cluster::conf;
-use crate::procedure::{attempt, without};
-use crate::resource::{self, Delete, MoveAutoclean, State};
-use crate::{Env, Error, property, reports};
 
 reports! {
     enum ManageReport {
