@@ -29,7 +29,7 @@ const LAYERS: &[&[&str]] = &[
     &["snapshot", "scheduler-tests"],
     &["admin-base"],
     &["admin"],
-    &["api", "web", "tools", "vip"],
+    &["api", "web", "tools", "vip", "procedures"],
     &["pcsd"],
     &["pcs", "crm"],
     // Above the front ends, so that an edit of the controller does not rebuild them.

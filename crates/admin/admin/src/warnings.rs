@@ -149,7 +149,7 @@ fn store(doc: &mut Document, keys: &BTreeSet<String>) -> Result<(), Error> {
 }
 
 /// Sets one of Relevo's own properties, or removes it if there are no words.
-pub(crate) fn store_words(
+pub fn store_words(
     doc: &mut Document,
     set_id: &str,
     property: &str,

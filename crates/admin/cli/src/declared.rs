@@ -1,16 +1,16 @@
-//! `relevo export` and `relevo apply`: the command lines of [`crm_lang::declared`] and [`admin::declared`].
+//! `relevo export` and `relevo apply`: the command lines of [`crm_lang::declared`] and [`procedures::declared`].
 
 use std::env::VarError;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use admin::declared::{self, Committed, Plan};
 use admin::files;
 use base::ExitCode;
 use crm_lang::declared::{Reference, Source};
 use pcs::context::Context;
 use pcs::report::{Failure, Outcome};
 use pcs::standalone;
+use procedures::declared::{self, Committed, Plan};
 use serde_json::json;
 
 use crate::definition::{Command, Form, JSON, Opt, YES};

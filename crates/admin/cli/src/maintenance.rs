@@ -1,10 +1,10 @@
-//! `relevo drain` and `relevo rolling`: the command lines of [`admin::maintenance`].
+//! `relevo drain` and `relevo rolling`: the command lines of [`procedures::maintenance`].
 
-use admin::maintenance::{self, Drain, Plan, Record, Request, Restart, Summary};
 use admin::{Env, Error};
 use base::ExitCode;
 use event_log::history::duration;
 use pcs::standalone;
+use procedures::maintenance::{self, Drain, Plan, Record, Request, Restart, Summary};
 use serde_json::json;
 
 use crate::definition::{Command, Form, JSON, Opt, YES};

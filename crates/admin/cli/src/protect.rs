@@ -1,11 +1,11 @@
-//! `relevo protect`: the command line of [`admin::protect`].
+//! `relevo protect`: the command line of [`procedures::protect`].
 
 use admin::host;
-use admin::protect::{self, Refusal, Request};
 use base::ExitCode;
 use pcs::context::Context;
 use pcs::report::{Failure, Outcome};
 use pcs::standalone;
+use procedures::protect::{self, Refusal, Request};
 use serde_json::json;
 
 use crate::definition::{Command, Form, JSON, Opt, YES};

@@ -196,7 +196,7 @@ pub(crate) fn require_stopped(env: &mut Env<'_>, hosts: &[Host]) -> Result<(), E
 }
 
 /// Writes the file on these hosts.
-pub(crate) fn distribute(env: &mut Env<'_>, conf: &Section, hosts: &[Host]) -> Result<(), Error> {
+pub fn distribute(env: &mut Env<'_>, conf: &Section, hosts: &[Host]) -> Result<(), Error> {
     env.info(Progress::SendingCorosyncConf);
     let body = Body::form([("corosync_conf", &checked_text(conf)?)]);
     let outcome = remote::broadcast(env, hosts, "remote/set_corosync_conf", &body, |node| {

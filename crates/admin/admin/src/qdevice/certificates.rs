@@ -26,7 +26,7 @@ const INIT_FAILED: Failure = |reason| QdeviceReport::InitializationFailed { mode
 const SIGN_FAILED: Failure = |reason| QdeviceReport::SignFailed { reason };
 const IMPORT_FAILED: Failure = |reason| QdeviceReport::ImportFailed { reason };
 
-pub(crate) fn exist(directory: &Path) -> bool {
+pub fn exist(directory: &Path) -> bool {
     DATABASE.iter().any(|name| directory.join(name).exists())
 }
 

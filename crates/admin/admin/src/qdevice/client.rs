@@ -12,7 +12,7 @@ use crate::{Env, Error, Paths, Report, host};
 pub(crate) const SERVICE: &str = "corosync-qdevice";
 
 /// The host that runs the server, if the device has one.
-pub(crate) fn server(paths: &Paths, conf: &Section) -> Result<Option<Host>, Error> {
+pub fn server(paths: &Paths, conf: &Section) -> Result<Option<Host>, Error> {
     let device = conf.quorum_device().filter(|device| device.value("model") == Some("net"));
     device
         .and_then(|device| device.value_in("net", "host"))

@@ -1,7 +1,7 @@
 //! The server of quorum devices on this host: corosync-qnetd.
 
 pub mod certificates;
-pub(crate) mod client;
+pub mod client;
 
 use crate::report::{quoted_list, strings};
 use crate::service::{self, Action, ServiceReport};
@@ -136,7 +136,7 @@ pub fn client_list() -> Result<String, Error> {
 }
 
 /// The version of the installed server.
-pub(crate) fn version() -> Option<[u32; 3]> {
+pub fn version() -> Option<[u32; 3]> {
     parse_version(&program::run("corosync-qnetd", &["-v"]).ok()?.stdout)
 }
 

@@ -180,7 +180,7 @@ fn check_net(model: &Pairs, node_ids: &[String], removable: bool, issues: &mut R
 }
 
 /// Whether adding a device removes options that a running Corosync does not give up.
-pub(crate) fn needs_stopped_cluster(conf: &Section) -> bool {
+pub fn needs_stopped_cluster(conf: &Section) -> bool {
     INCOMPATIBLE_WITH_DEVICE
         .iter()
         .any(|name| !matches!(conf.value_in("quorum", name), None | Some("" | "0")))
@@ -245,7 +245,7 @@ fn distribute_and_reload(env: &mut Env<'_>, conf: &Section, hosts: &[Host]) -> R
 
 /// Whether the algorithm `ffsplit` would make a cluster of this size less available. With three nodes, quorum becomes three of
 /// four votes, so two healthy nodes lose it when the server fails.
-pub(crate) fn is_harmed_by_ffsplit(nodes: usize) -> bool {
+pub fn is_harmed_by_ffsplit(nodes: usize) -> bool {
     nodes > 1 && !nodes.is_multiple_of(2)
 }
 

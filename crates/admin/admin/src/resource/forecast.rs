@@ -93,18 +93,18 @@ fn request() -> sim::Request {
 }
 
 /// A simulation in several steps that begins now.
-pub(crate) fn trial(cib: Document) -> Result<what_if::Trial, what_if::Error> {
+pub fn trial(cib: Document) -> Result<what_if::Trial, what_if::Error> {
     let now = request();
     what_if::Trial::new(cib, now.now_s, now.zone)
 }
 
 /// What the cluster would do without any further change.
-pub(crate) fn pending(cib: &Document) -> Result<what_if::Prediction, Error> {
+pub fn pending(cib: &Document) -> Result<what_if::Prediction, Error> {
     let now = request();
     what_if::predict(cib, cib.clone(), &Default::default(), now.now_s, now.zone)
         .map_err(|error| failed(&error))
 }
 
-pub(crate) fn failed(error: &impl std::fmt::Display) -> Error {
+pub fn failed(error: &impl std::fmt::Display) -> Error {
     Error::failed(ForecastReport::Failed { reason: error.to_string() })
 }

@@ -23,7 +23,7 @@ pub mod relocate;
 pub mod removal;
 mod restart;
 pub mod secrets;
-pub(crate) mod self_validation;
+pub mod self_validation;
 mod state;
 mod update;
 mod wait;

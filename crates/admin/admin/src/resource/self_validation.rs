@@ -25,7 +25,7 @@ pub(super) type Options = BTreeMap<String, String>;
 
 /// Runs the agent's `validate-all` action, if it has one. A failure is an error if `enforce` is set, and otherwise a
 /// warning. An update is not judged if the agent already rejects the options `before` it.
-pub(crate) fn validate(
+pub fn validate(
     env: &Env<'_>,
     metadata: &Metadata,
     resource: &str,

@@ -33,13 +33,13 @@ pub fn free_device_id(cib: &Document, preferred: &str) -> String {
 }
 
 /// The parameters of the fence device for SBD disks.
-pub(crate) fn device_parameters(disks: &[String], msgwait_s: u64) -> Pairs {
+pub fn device_parameters(disks: &[String], msgwait_s: u64) -> Pairs {
     let timeout = time_for_msgwait_s(msgwait_s).to_string();
     Pairs(vec![("devices".into(), disks.join(",")), ("power_timeout".into(), timeout)])
 }
 
 /// Its operations. The agent reads every slot of the disks, which can take long while a path to them fails over.
-pub(crate) fn device_operations() -> Vec<Pairs> {
+pub fn device_operations() -> Vec<Pairs> {
     let operation = |name: &str, interval: &str| {
         let all = [("name", name), ("interval", interval), ("timeout", "60s")];
         Pairs(all.map(|(name, value)| (name.to_string(), value.to_string())).into())

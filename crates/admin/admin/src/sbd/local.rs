@@ -87,7 +87,7 @@ pub fn state(paths: &Paths) -> Option<SbdState> {
 }
 
 /// The same, whether or not SBD is enabled.
-pub(crate) fn configured_state(paths: &Paths) -> SbdState {
+pub fn configured_state(paths: &Paths) -> SbdState {
     let mut state = SbdState::new(&settings(paths), |path| Path::new(path).exists());
     let mut present = state.disks.iter().filter(|disk| !state.missing.contains(disk));
     if let Some(timeouts) = present.find_map(|disk| Timeouts::of_header(&header(disk)?)) {

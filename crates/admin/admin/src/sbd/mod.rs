@@ -185,7 +185,7 @@ fn check_devices(node: &str, devices: &[String], sbd_enabled_in_cluster: bool, i
 }
 
 /// Whether an even split would leave no partition with quorum, so that SBD would reset all nodes.
-pub(crate) fn lacks_tie_breaker(conf: &Section) -> bool {
+pub fn lacks_tie_breaker(conf: &Section) -> bool {
     !conf.has_auto_tie_breaker() && conf.quorum_device().is_none() && conf.nodes().count().is_multiple_of(2)
 }
 

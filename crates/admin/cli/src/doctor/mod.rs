@@ -122,7 +122,7 @@ fn run(call: &Call) -> i32 {
     let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
     let is_corosync_only = cib.is_none() && has_only_corosync();
     let mut warnings =
-        cib.as_ref().map(|cib| admin::maintenance::enabled_units(cib, &here())).unwrap_or_default();
+        cib.as_ref().map(|cib| procedures::maintenance::enabled_units(cib, &here())).unwrap_or_default();
     let mut findings: Vec<Found> = match call.has(RESOURCES) {
         true => {
             let (findings, changes) = resources::before_migration();

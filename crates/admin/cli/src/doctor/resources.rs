@@ -54,7 +54,7 @@ fn preview(cib: &Document, findings: &mut Vec<Finding>) -> Vec<String> {
         return Vec::new();
     }
 
-    let changes = match admin::maintenance::pending_changes(cib) {
+    let changes = match procedures::maintenance::pending_changes(cib) {
         Ok(changes) => changes,
         Err(error) => return vec![format!("it is unknown what this version's scheduler would do: {error}")],
     };

@@ -17,8 +17,8 @@ fn remote_calls() -> Vec<&'static str> {
     let names = patterns.flat_map(|pattern| pattern.split(" | \"")).filter_map(|name| name.split('"').next());
     let constants = [
         crate::node::logs::CALL,
-        admin::maintenance::inquiry::CALL,
-        admin::protect::survey::CALL,
+        procedures::maintenance::inquiry::CALL,
+        procedures::protect::survey::CALL,
         vip::survey::CALL,
         vip::legacy_survey::CALL,
         admin::qdevice::ENSURE_CALL,

@@ -56,7 +56,7 @@ pub async fn call(name: &str, form: &HashMap<String, String>, user: &User) -> Op
                 local(user, LocalOperation::SetSbdConfig(config.clone()), "SBD configuration saved.\n").await
             }
         },
-        admin::protect::survey::CALL => {
+        procedures::protect::survey::CALL => {
             let disk = form.get("disk").filter(|path| !path.is_empty()).cloned();
             local(user, LocalOperation::Survey(disk), "").await
         }

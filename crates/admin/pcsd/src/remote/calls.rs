@@ -4,11 +4,11 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::time::Duration;
 
-use admin::maintenance::inquiry;
 use admin::{Code, Force, ForceFlag};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use privileges::Entrance;
+use procedures::maintenance::inquiry;
 use serde_json::{Map, Value, json};
 use sys::service::has_unit;
 

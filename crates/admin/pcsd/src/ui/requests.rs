@@ -141,7 +141,7 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
             timeout: form.optional("seconds"),
         }),
         "sbd-disable" => Operation::Cluster(C::DisableSbd),
-        "protect" => Operation::Cluster(C::Protect(admin::protect::Request {
+        "protect" => Operation::Cluster(C::Protect(procedures::protect::Request {
             witness: form.optional("witness"),
             disk: form.optional("disk"),
             watchdog: false,

@@ -6,8 +6,6 @@ use admin::cluster::{self, Component, NewNode, Startup, Target};
 use admin::constraint::{self, colocation, location, order, set, ticket};
 use admin::fencing::{self, level};
 use admin::host::{self, PcsdStatus};
-use admin::protect::survey::Survey;
-use admin::protect::{self, Plan};
 use admin::qdevice::certificates;
 use admin::report::common;
 use admin::resource::Adjacent;
@@ -17,6 +15,8 @@ use base::FenceAction;
 use cib_model::Pairs;
 use cib_model::resource::Resource;
 use pacemaker_client::Place;
+use procedures::protect::survey::Survey;
+use procedures::protect::{self, Plan};
 use serde_json::{Value, json};
 
 use super::operation::{
@@ -193,9 +193,9 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
 pub(super) fn drain(env: &mut Env<'_>, node: String, is_dry_run: bool) -> Result<(), Error> {
     /// Shorter than the limit of a job, so that the drain itself says what it was waiting for.
     const TIMEOUT_S: u64 = 240;
-    admin::maintenance::drain(
+    procedures::maintenance::drain(
         env,
-        &admin::maintenance::Drain { node, may_stop: Vec::new(), timeout_s: TIMEOUT_S, is_dry_run },
+        &procedures::maintenance::Drain { node, may_stop: Vec::new(), timeout_s: TIMEOUT_S, is_dry_run },
     )
 }
 

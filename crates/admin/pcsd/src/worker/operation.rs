@@ -284,7 +284,7 @@ pub enum ClusterOperation {
     },
     DisableSbd,
     /// Sets up fencing. The caller has obtained the user's confirmation.
-    Protect(admin::protect::Request),
+    Protect(procedures::protect::Request),
     AddVirtualIp(Box<vip::Request>),
 }
 

@@ -20,7 +20,7 @@ pub enum Request {
     /// Returns a list of [`web::Effect`].
     Preview(Preview, Force, Language),
     /// Returns the findings and commands of `relevo protect` as a list of [`web::Effect`].
-    PlanProtection(admin::protect::Request),
+    PlanProtection(procedures::protect::Request),
     /// Returns the [`web::Plan`] of `relevo vip add`.
     PlanVirtualIp(Box<vip::Request>),
     /// Returns the body of `/manage/state.json`.

@@ -4,10 +4,9 @@
 
 use std::time::Duration;
 
+use admin::{Error, reports};
 use corosync_client::{Cpg, CpgEvent};
 use sys::poll::{Interest, wait_one};
-
-use crate::{Error, reports};
 
 const GROUP: &[u8] = b"relevo-maintenance";
 const JOIN_TIMEOUT: Duration = Duration::from_secs(30);

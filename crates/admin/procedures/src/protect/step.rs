@@ -2,15 +2,14 @@
 
 use std::fmt;
 
+use admin::procedure::words;
+use admin::quorum::device::DeviceOptions;
+use admin::sbd::Enable;
+use admin::sbd::fencing::{device_operations, device_parameters};
+use admin::sbd::timeouts::Timeouts;
 use cib_model::Pairs;
 use snapshot::hazards::DISK_AGENT;
 use status::fencing_delay::FencingDelay;
-
-use crate::procedure::words;
-use crate::quorum::device::DeviceOptions;
-use crate::sbd::Enable;
-use crate::sbd::fencing::{device_operations, device_parameters};
-use crate::sbd::timeouts::Timeouts;
 
 /// `Display` gives the command.
 #[derive(Debug, Clone, PartialEq, Eq)]

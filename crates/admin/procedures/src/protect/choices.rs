@@ -1,5 +1,6 @@
 //! The kinds of fencing, and what keeps each of them from working in a cluster.
 
+use admin::platform::Platform;
 use cib_model::resource::Resource;
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::DISK_AGENT;
@@ -7,7 +8,6 @@ use status::protection::{Verdict, protection};
 
 use super::survey::{Disk, DiskContent, Survey};
 use super::{Facts, Request};
-use crate::platform::Platform;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Method {
@@ -198,7 +198,7 @@ impl Facts {
             let host = device.value_in("net", "host").unwrap_or_default();
             return (!is_named(host)).then(|| Obstacle::OtherWitness(host.into()));
         }
-        if crate::quorum::device::is_harmed_by_ffsplit(self.nodes.len()) {
+        if admin::quorum::device::is_harmed_by_ffsplit(self.nodes.len()) {
             return Some(Obstacle::OddNodes(self.nodes.len()));
         }
         if !self.witness.as_ref()?.has_qnetd {

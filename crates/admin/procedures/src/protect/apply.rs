@@ -3,6 +3,16 @@
 
 use std::time::{Duration, Instant};
 
+use admin::cluster::conf::{self, Nameless};
+use admin::cluster::{self, Component, Target};
+use admin::procedure::{self, attempt, without};
+use admin::quorum::device::{self, DeviceOptions};
+use admin::remote::{self, Body};
+use admin::sbd::timeouts::MAX_START_DELAY_S;
+use admin::{
+    Code, Env, Error, Force, ForceFlag, Report, Severity, Wait, defaults, host, property, qdevice, reports,
+    resource, sbd,
+};
 use cib_model::Pairs;
 use scheduler::{ClusterState, Settings};
 use status::fencing_delay::FencingDelay;
@@ -11,16 +21,6 @@ use super::choices::gap_once_enabled;
 use super::step::header_options;
 use super::survey::{self, DiskContent};
 use super::{Method, Plan, Step};
-use crate::cluster::conf::{self, Nameless};
-use crate::cluster::{self, Component, Target};
-use crate::procedure::{self, attempt, without};
-use crate::quorum::device::{self, DeviceOptions};
-use crate::remote::{self, Body};
-use crate::sbd::timeouts::MAX_START_DELAY_S;
-use crate::{
-    Code, Env, Error, Force, ForceFlag, Report, Severity, Wait, defaults, host, property, qdevice, reports,
-    resource, sbd,
-};
 
 /// How long a node may take to join, and the cluster to settle afterwards.
 const SETTLE: Wait = Wait::Seconds(300);

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use admin::{Env, Error, warnings};
 use snapshot::health::accepted::{PLANNED_STOPS, PLANNED_WORK_S, PlannedStop};
-
-use crate::{Env, Error, warnings};
 
 /// Replaces the resources that may be down while this node is in standby.
 pub(crate) fn record(env: &mut Env<'_>, node: &str, resources: &BTreeSet<String>) -> Result<(), Error> {

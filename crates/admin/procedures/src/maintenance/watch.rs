@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use admin::procedure::{self, Goal, Unmet};
+use admin::resource::{self, FailCount};
+use admin::{Env, Error};
 use cib_model::resource::Resource;
 use cib_model::text::interval_ms;
 use cib_model::vip::Part;
@@ -11,9 +14,6 @@ use snapshot::health::{Origin, Problem};
 
 use super::Obstacle;
 use super::view::View;
-use crate::procedure::{self, Goal, Unmet};
-use crate::resource::{self, FailCount};
-use crate::{Env, Error};
 
 /// How long an idle cluster may wait for an agent's next result, such as a promotion score or that of a check.
 const GRACE: Duration = Duration::from_secs(20);

@@ -2,6 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use admin::node::{self, Mode, Nodes, SetMode};
+use admin::procedure::{self, Goal, Unmet, wait};
+use admin::resource::forecast;
+use admin::store::MemoryStore;
+use admin::{Env, Error, Paths, Report, Wait, reports};
 use cib_model::resource::Resource;
 use simulate::what_if::{self, Change, Outlook, Scenario};
 use snapshot::health::{Origin, Reason};
@@ -12,11 +17,7 @@ use super::lock::Lock;
 use super::view::View;
 use super::watch::Watch;
 use super::{Obstacle, strays};
-use crate::node::{self, Mode, Nodes, SetMode};
-use crate::procedure::{self, Goal, Unmet, wait};
-use crate::resource::forecast;
-use crate::store::MemoryStore;
-use crate::{Env, Error, Paths, Report, Wait, planned_stops, reports};
+use crate::planned_stops;
 
 /// The limits of the wait for the services after a failed drain, whose own timeout may be much shorter or longer.
 const RECOVERY_MIN_S: u64 = 60;

@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use admin::procedure::{self, Goal, Unmet};
+use admin::resource::forecast;
+use admin::{Env, Error, verify};
 use cib_model::resource::AgentName;
 use scheduler::ClusterState;
 use simulate::what_if::{self, Outlook, Scenario, Trial};
@@ -12,9 +15,6 @@ use xml::Document;
 use super::attributes::{self, ActiveWriters};
 use super::{ApplyReport, disable};
 use crate::maintenance::{View, Watch};
-use crate::procedure::{self, Goal, Unmet};
-use crate::resource::forecast;
-use crate::{Env, Error, verify};
 
 /// The longest chain of resources that each wait for the attribute of the previous one.
 const ROUNDS_MAX: usize = 5;

@@ -18,8 +18,8 @@ pub use drill::{Drill, drill};
 pub use plan::{Plan, Proposal, Refusal};
 pub use step::Step;
 
-use crate::cluster::conf::{self, Nameless};
-use crate::{Env, Error, host, remote};
+use admin::cluster::conf::{self, Nameless};
+use admin::{Env, Error, host, remote};
 
 /// What the user has chosen. Without any of it, the best method that needs no further input is proposed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -53,7 +53,7 @@ pub fn propose(env: &mut Env<'_>, request: &Request) -> Result<Proposal, Error> 
     let cib = env.load()?;
     let hosts = conf::hosts(env, &conf, Nameless::Refused)?;
     let nodes = survey::of_hosts(env, &hosts, request.disk.as_deref())?;
-    let witness = match (crate::qdevice::client::server(env.paths, &conf)?, &request.witness) {
+    let witness = match (admin::qdevice::client::server(env.paths, &conf)?, &request.witness) {
         (Some(server), _) if server.token.is_empty() => None,
         (Some(server), _) => survey::of_optional_host(env, &server),
         (None, Some(name)) => {

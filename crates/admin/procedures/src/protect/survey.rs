@@ -4,18 +4,17 @@ use std::io::Read;
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
+use admin::agent::Library;
+use admin::platform::Platform;
+use admin::qdevice::certificates;
+use admin::remote::{self, Body, Host};
+use admin::sbd::timeouts::header_field;
+use admin::sbd::{config, local};
+use admin::service::{self, State};
+use admin::{Env, Error, Paths, procedure, program};
 use fencer::sbd::{NO_DEVICE, SbdState};
 use serde::{Deserialize, Serialize};
 use snapshot::hazards::DISK_AGENT;
-
-use crate::agent::Library;
-use crate::platform::Platform;
-use crate::qdevice::certificates;
-use crate::remote::{self, Body, Host};
-use crate::sbd::timeouts::header_field;
-use crate::sbd::{config, local};
-use crate::service::{self, State};
-use crate::{Env, Error, Paths, procedure, program};
 
 /// The pcsd call that returns a [`Survey`]. Its parameter `disk` names a disk to examine.
 pub const CALL: &str = "relevo_survey";
@@ -122,7 +121,7 @@ impl Survey {
                 && [State::Enabled, State::Active]
                     .into_iter()
                     .all(|state| service::any(state, &["corosync-qnetd"])),
-            qnetd_version: crate::qdevice::version(),
+            qnetd_version: admin::qdevice::version(),
             prepared_sbd: (!is_enabled).then(|| state.clone()),
             sbd: is_enabled.then_some(state),
             is_sbd_running: service::any(State::Active, &["sbd"]),

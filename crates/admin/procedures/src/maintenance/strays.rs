@@ -6,6 +6,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use admin::remote::ssh::Ssh;
+use admin::resource::{self, Selection};
+use admin::store::{FileStore, Store, StoreError};
+use admin::{Env, Error, cluster, program, reports, service};
 use base::OcfExit;
 use cib_model::resource::{Kind, Resource};
 use cib_model::status;
@@ -16,10 +20,6 @@ use xml::{Document, Element};
 use super::inquiry::{Answer, Question, Topic};
 use super::preview;
 use super::view::View;
-use crate::remote::ssh::Ssh;
-use crate::resource::{self, Selection};
-use crate::store::{FileStore, Store, StoreError};
-use crate::{Env, Error, cluster, program, reports, service};
 
 const STORED_CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 /// systemd keeps this file while a `shutdown` is pending.
@@ -95,7 +95,7 @@ pub(super) fn probe_clones(env: &mut Env<'_>, view: &View, node: &str) -> Result
 
 /// The id of each single resource that is a system service, and the name of its unit.
 pub(super) fn units(cib: &Document) -> Vec<(String, String)> {
-    let state = scheduler::ClusterState::read(cib.clone(), &crate::verify::scheduler_options());
+    let state = scheduler::ClusterState::read(cib.clone(), &admin::verify::scheduler_options());
     let mut found = Vec::new();
     for (resource, _) in state.resources().filter(|(it, _)| it.is_primitive() && !it.is_orphan) {
         let agent = resource.agent();
@@ -273,7 +273,7 @@ impl<'a> LocalNode<'a> {
 
     fn parameters(&self, index: ResourceIdx, node: Option<&str>) -> Vec<(String, String)> {
         let state = &self.view.state;
-        crate::agent::environment::parameters(
+        admin::agent::environment::parameters(
             state,
             index,
             node.and_then(|name| state.config.node_named(name)),

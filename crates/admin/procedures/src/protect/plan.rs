@@ -1,5 +1,9 @@
 //! Chooses a kind of fencing, and works out the steps and timeouts that set it up.
 
+use admin::platform::Platform;
+use admin::quorum::device::DeviceOptions;
+use admin::sbd::timeouts::{MAX_START_DELAY_S, Timeouts};
+use admin::sbd::{self, Enable};
 use cib_model::Pairs;
 use fencer::sbd::SbdState;
 use scheduler::{ClusterState, Settings};
@@ -12,10 +16,6 @@ use status::protection::{Protection, Verdict, protection};
 use super::choices::{Choice, Method, Obstacle, property_name};
 use super::survey::{DiskContent, Survey};
 use super::{Facts, Request, Step};
-use crate::platform::Platform;
-use crate::quorum::device::DeviceOptions;
-use crate::sbd::timeouts::{MAX_START_DELAY_S, Timeouts};
-use crate::sbd::{self, Enable};
 
 /// The shortest watchdog timeout that is proposed, in seconds. A node that has lost quorum may feed its watchdog for four more
 /// seconds, which must fit into the second half of `stonith-watchdog-timeout` with room to spare.
@@ -321,7 +321,7 @@ impl Planner<'_> {
         }
         // A running Corosync neither adopts nor gives up a tie breaker.
         let changes_quorum = match device_step {
-            Some(Step::AddQuorumDevice(_)) => crate::quorum::device::needs_stopped_cluster(conf),
+            Some(Step::AddQuorumDevice(_)) => admin::quorum::device::needs_stopped_cluster(conf),
             _ => !has_disk && enabled.is_none() && sbd::lacks_tie_breaker(conf),
         };
         steps.extend(changes_quorum.then_some(Step::StopAll));
@@ -451,7 +451,7 @@ impl Planner<'_> {
             let is_enough = match old_name {
                 "stonith-timeout" => hazards::fencing_timeout_s(self.cluster) > timeouts.fencing_s() * 6 / 5,
                 // A negative value means twice the watchdog timeout.
-                _ => !is_new && (value.starts_with('-') || crate::values::seconds(value) >= Some(least_s)),
+                _ => !is_new && (value.starts_with('-') || admin::values::seconds(value) >= Some(least_s)),
             };
             if !is_enough {
                 found.set(

@@ -28,7 +28,7 @@ pub use strays::enabled_units;
 pub(crate) use view::View;
 pub(crate) use watch::Watch;
 
-use crate::reports;
+use admin::reports;
 
 reports! {
     /// Why maintenance cannot go on at present.
@@ -63,8 +63,8 @@ reports! {
     }
 }
 
-impl From<Obstacle> for crate::Error {
-    fn from(obstacle: Obstacle) -> crate::Error {
-        crate::Error::failed(obstacle)
+impl From<Obstacle> for admin::Error {
+    fn from(obstacle: Obstacle) -> admin::Error {
+        admin::Error::failed(obstacle)
     }
 }

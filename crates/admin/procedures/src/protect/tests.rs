@@ -1,11 +1,11 @@
 //! Proposals for invented surveys.
 
+use admin::platform::Platform;
 use corosync_conf::Section;
 use xml::Document;
 
 use super::survey::{Disk, DiskContent, Survey};
 use super::*;
-use crate::platform::Platform;
 
 fn machine() -> Survey {
     Survey {

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use admin::{Env, Error, reports};
 use cib_model::nvset::{self, NvSet};
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
 use super::Restart;
 use super::replicas::Replicas;
-use crate::{Env, Error, reports};
 
 /// The name of the property, and the id of its set. pcs and crmsh check the names in the first set.
 const PROPERTY: &str = "relevo-rolling";

@@ -1,5 +1,7 @@
 //! Begins, resumes and abandons a rolling run.
 
+use admin::procedure::wait;
+use admin::{Env, Error, ForceFlag, reports};
 use snapshot::incidents::now_ms;
 
 use super::hosts::Hosts;
@@ -8,8 +10,6 @@ use super::replicas::Replicas;
 use super::run::{self, Conclude, Run, report_leftovers};
 use super::view::View;
 use super::{Plan, Record, Request, Restart, Step, drain, tolerance};
-use crate::procedure::wait;
-use crate::{Env, Error, ForceFlag, reports};
 
 reports! {
     enum RollingReport {

@@ -17,12 +17,12 @@ use snapshot::health::Level;
 use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
 use xml::Document;
 
-use crate::agent::Library;
 use crate::maintenance::View;
-use crate::resource::{SelfValidationReport, State, fencing_left, self_validation};
-use crate::store::StoreError;
-use crate::validation::Finding;
-use crate::{Env, Error, Report, Reports, reports, verify};
+use admin::agent::Library;
+use admin::resource::{SelfValidationReport, State, fencing_left, self_validation};
+use admin::store::StoreError;
+use admin::validation::Finding;
+use admin::{Env, Error, Report, Reports, reports, verify};
 
 reports! {
     pub enum ApplyReport {
@@ -100,7 +100,7 @@ pub fn plan(
     env.settle(schema_faults(&applied))?;
     let mut reports = Reports::default();
     let mut findings = inspect(&before, &applied.doc);
-    if env.force.has(crate::ForceFlag::Force) || findings.iter().all(|it| !it.is_error) {
+    if env.force.has(admin::ForceFlag::Force) || findings.iter().all(|it| !it.is_error) {
         findings.extend(agent_findings(env, &before, &applied.doc));
     }
     for finding in findings {
@@ -113,7 +113,7 @@ pub fn plan(
     reports.0.extend(scheduler_messages(&before, &applied.doc));
 
     let deleted = deleted(&before, &applied.differences);
-    if !crate::resource::fencing_left_without_sbd(&applied.doc).0.is_empty() {
+    if !admin::resource::fencing_left_without_sbd(&applied.doc).0.is_empty() {
         reports.0.extend(fencing_left(env, &before, &deleted));
     }
 
@@ -270,7 +270,7 @@ pub fn commit(
     timeout_s: u64,
 ) -> Result<Option<Committed>, Error> {
     let Some(effects) = &plan.effects else { return Ok(None) };
-    if !env.force.has(crate::ForceFlag::Confirm) {
+    if !env.force.has(admin::ForceFlag::Confirm) {
         if !env.confirm(ApplyReport::Confirm)? {
             return Err(Error::Reported);
         }

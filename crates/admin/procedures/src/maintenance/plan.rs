@@ -1,5 +1,6 @@
 //! Whether a rolling run can begin, and the order of its nodes.
 
+use admin::{Env, Error, reports};
 use serde::{Deserialize, Serialize};
 use simulate::what_if::{Change, Kind};
 
@@ -8,7 +9,6 @@ use super::inquiry::Topic;
 use super::record::Record;
 use super::view::View;
 use super::{drain, preview, replicas, strays, tolerance};
-use crate::{Env, Error, reports};
 
 reports! {
     enum PlanReport {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use admin::procedure::{Goal, wait};
+use admin::{Env, Error, procedure, reports};
 use event_log::history::{Availability, Interval};
 use simulate::what_if::Kind;
 use snapshot::health::Level;
@@ -18,8 +20,6 @@ use super::replicas::{self, Replicas};
 use super::view::View;
 use super::watch::Watch;
 use super::{Obstacle, Record, Request, Restart, Step, strays, tolerance};
-use crate::procedure::{Goal, wait};
-use crate::{Env, Error, procedure, reports};
 
 const RESTART_SERVICES: &str = "relevo pcs cluster stop && relevo pcs cluster start";
 /// How long a restarted node may take to restore its attributes. Meanwhile, maintenance mode prevents any recovery.

@@ -5,13 +5,13 @@
 
 use std::time::Duration;
 
+use admin::cluster::conf;
+use admin::remote::ssh::{Prompts, Ssh};
+use admin::{Env, Error, reports};
 use base::shell::quote;
 use sys::child::Spawn;
 
 use super::inquiry::{self, Answer, Question, Topic};
-use crate::cluster::conf;
-use crate::remote::ssh::{Prompts, Ssh};
-use crate::{Env, Error, reports};
 
 const MARKERS: &str = "/run/relevo-rolling";
 const LOG: &str = "/var/log/relevo-rolling.log";

@@ -1,12 +1,12 @@
 //! The questions that a node answers about itself, with the program that is installed there.
 
+use admin::remote::Body;
+use admin::{Env, Error, host, procedure, reports};
 use serde::{Deserialize, Serialize};
 
 use super::hosts::Hosts;
 use super::view::View;
 use super::{preview, strays};
-use crate::remote::Body;
-use crate::{Env, Error, host, procedure, reports};
 
 /// The pcsd call. Its field [`FIELD`] has a [`Question`] as JSON.
 pub const CALL: &str = "relevo_maintenance";

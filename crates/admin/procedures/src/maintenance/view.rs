@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use admin::report::common;
+use admin::resource::forecast;
+use admin::store::StoreError;
+use admin::{Env, Error, verify};
 use cib_model::resource::Resource;
 use cib_model::vip::Part;
 use scheduler::ClusterState;
@@ -11,10 +15,6 @@ use snapshot::health::{Facts, Health, Level, Origin, Problem, Reason, is_in_stan
 use xml::Document;
 
 use super::Obstacle;
-use crate::report::common;
-use crate::resource::forecast;
-use crate::store::StoreError;
-use crate::{Env, Error, verify};
 
 pub(crate) struct View {
     pub cib: Document,

@@ -2,16 +2,15 @@
 
 use std::time::{Duration, Instant};
 
+use admin::fencing::FencingReport;
+use admin::report::common::node_not_found;
+use admin::{Env, Error, Report, daemon_calls, reports};
 use base::FenceAction;
 use cib_model::status::is_member;
 use scheduler::{ClusterState, Role, Settings};
 use simulate::what_if::{keeps_quorum, live_quorum, node_named};
 use status::protection::protection;
 use xml::Document;
-
-use crate::fencing::FencingReport;
-use crate::report::common::node_not_found;
-use crate::{Env, Error, Report, daemon_calls, reports};
 
 /// How long the resources may take to start elsewhere, in seconds.
 const RECOVERY_S: u64 = 600;
@@ -131,7 +130,7 @@ pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
             scope.spawn(|| daemon_calls::fence(name, FenceAction::Reboot).map(|()| start.elapsed()));
         while !request.is_finished() {
             watch(env);
-            std::thread::sleep(crate::live::pause(start));
+            std::thread::sleep(admin::live::pause(start));
         }
         request.join().unwrap_or(Err(pacemaker_client::Error::NotConnected))
     });

@@ -1,18 +1,18 @@
 //! What this program's scheduler would do to a running cluster once maintenance mode ends.
 
+use admin::resource::forecast;
+use admin::store::MemoryStore;
+use admin::{Env, Error, Paths, Report, procedure};
 use cib_model::Pairs;
 use simulate::what_if::{Change, Kind};
 use snapshot::health::Reason;
 use xml::Document;
 
 use super::view::View;
-use crate::resource::forecast;
-use crate::store::MemoryStore;
-use crate::{Env, Error, Paths, Report, procedure};
 
 pub(super) fn set_maintenance(env: &mut Env<'_>, enabled: bool) -> Result<(), Error> {
     let pairs = Pairs(vec![("maintenance-mode".into(), enabled.to_string())]);
-    procedure::without(env, |report| !Report::is_error(report), |env| crate::property::set(env, &pairs))
+    procedure::without(env, |report| !Report::is_error(report), |env| admin::property::set(env, &pairs))
 }
 
 /// A copy of the CIB without maintenance mode.

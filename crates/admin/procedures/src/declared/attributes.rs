@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use admin::resource::State;
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::resource::Resource;
 use cib_model::{status, vip};
 use simulate::what_if::{Change, Kind, list};
 use xml::{Document, Element};
-
-use crate::resource::State;
 
 /// A resource whose purpose is to maintain a node attribute.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

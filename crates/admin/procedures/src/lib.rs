@@ -1,0 +1,9 @@
+//! The procedures that change a running cluster in several steps and verify the result: `relevo apply` ([`declared`]),
+//! `relevo drain` and `rolling` ([`maintenance`]), and `relevo protect` ([`protect`]).
+
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
+
+pub mod declared;
+pub mod maintenance;
+mod planned_stops;
+pub mod protect;
