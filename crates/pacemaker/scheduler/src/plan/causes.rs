@@ -204,7 +204,8 @@ fn add_suspensions(
     }
 }
 
-/// A dependent that keeps its role repeats its step after the prerequisite's, by leaving the role and taking it again.
+/// A running dependent restarts after the step of its prerequisite. A promotion is not repeated, because the demotion would
+/// interrupt a healthy primary, possibly below an unmanaged mount.
 fn add_repetition(
     state: &ClusterState,
     outline: &Outline,
@@ -217,32 +218,12 @@ fn add_repetition(
         return;
     }
     let repeated = if need.dependent.phase.raises_role() { need.dependent } else { need.dependent.inverse() };
-    let goal = outline.goals[repeated.resource].filter(|_| state.is_controlled(repeated.resource));
-    let Some(goal) = goal else { return };
-
-    if repeated.phase == Phase::Start {
+    if repeated.phase == Phase::Start
+        && outline.goals[repeated.resource].is_some()
+        && state.is_controlled(repeated.resource)
+    {
         rules.all(&[trigger], repeated, Cause::Follows(trigger));
-    } else if goal.role == Role::Promoted && trigger.phase.raises_role() {
-        // A demotion interrupts the service, so it is due only if no instance of the prerequisite keeps its role throughout.
-        let mut outage: Vec<_> =
-            holders(state, trigger).map(|holder| trigger.phase.inverse().of(holder)).collect();
-        if !outage.is_empty() {
-            outage.push(trigger);
-            rules.all(&outage, repeated, Cause::Follows(trigger));
-        }
     }
-}
-
-/// The instances of a clone or bundle, or else the resource itself, as far as they have the role to which a step leads.
-fn holders(state: &ClusterState, step: Step) -> impl Iterator<Item = ResourceIdx> {
-    let role = if step.phase == Phase::Promote { Role::Promoted } else { Role::Started };
-    let parts = match state.config.instances(step.resource) {
-        [] => vec![step.resource],
-        instances => instances.to_vec(),
-    };
-    parts
-        .into_iter()
-        .filter(move |part| state.config.primitives(*part).any(|member| state.role(member) >= role))
 }
 
 /// Adds the steps that a primitive needs for its own sake, and how its steps entail each other.

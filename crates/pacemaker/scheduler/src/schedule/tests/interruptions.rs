@@ -27,12 +27,9 @@ fn with_primary_after(mut example: Example, first: &str) -> Schedule {
 }
 
 #[test]
-fn a_primary_is_monitored_after_a_repeated_promotion() {
+fn a_restart_of_its_prerequisite_does_not_demote_a_primary() {
     let schedule = with_primary_after(Example::default().primitive("disk", "").started("disk", 1, 1), "disk");
-    assert_sequence(
-        &schedule,
-        &["db_demote_0 n1", "disk_stop_0 n1", "db_promote_0 n1", "db_monitor_10000 n1"],
-    );
+    assert_eq!(calls(&schedule), ["start disk n1", "stop disk n1"]);
 }
 
 #[test]
