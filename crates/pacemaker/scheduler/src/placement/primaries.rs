@@ -187,15 +187,7 @@ fn partner_sites(board: &Board<'_>, needed: &Prerequisite) -> NodeMask {
 fn exempt_sites(board: &Board<'_>, unit: Unit, needed: &Prerequisite) -> Vec<NodeIdx> {
     let state = board.state;
 
-    let Unit::Promoted(collective) = unit else {
-        if needed.is_lasting {
-            return Vec::new();
-        }
-        let instances = state.config.instances(unit.resource()).iter();
-        let running = instances.filter(|instance| !needs_new_start(state, **instance));
-        let leaders = running.map(|instance| state.resource_state(state.config.members(instance)[0]));
-        return leaders.flat_map(|own| own.active_on.iter().copied()).collect();
-    };
+    let (Unit::Promoted(collective), Demand::Promoted) = (unit, needed.demand) else { return Vec::new() };
 
     let stays_promoted = |leader: &ResourceIdx| {
         let own = state.resource_state(*leader);
@@ -203,27 +195,12 @@ fn exempt_sites(board: &Board<'_>, unit: Unit, needed: &Prerequisite) -> Vec<Nod
         stays && !own.failed && state.role(*leader) == Role::Promoted
     };
     // If an instance is already promoted apart from its promoted partner, a late demotion protects nothing.
-    let is_exempt = |leader: &ResourceIdx| {
-        let partner = state.config.service(needed.first);
-        !needed.is_lasting
-            || (needed.demand == Demand::Promoted && !state.is_promoted_beside(*leader, partner))
-    };
+    let is_exempt =
+        |leader: &ResourceIdx| !state.is_promoted_beside(*leader, state.config.service(needed.first));
     let instances = state.config.instances(state.config.service(collective)).iter();
     let leaders = instances.map(|instance| state.config.members(instance)[0]);
     let promoted = leaders.filter(stays_promoted).filter(is_exempt);
     promoted.filter_map(|leader| board.placement.site(state, leader)).collect()
-}
-
-/// Whether an instance, or any member of it, has to stop and start again. A later member that is disabled or unmanaged is no
-/// reason to give up the members before it.
-fn needs_new_start(state: &ClusterState, instance: ResourceIdx) -> bool {
-    let members = state.config.members(&instance);
-    let restarts = |member: &ResourceIdx| {
-        state.resource_state(*member).needs_stop
-            && state.is_controlled(*member)
-            && state.role_limit(*member) != Role::Stopped
-    };
-    state.resource_state(members[0]).needs_stop || members.iter().any(restarts)
 }
 
 /// Whether a decided unit is only where its mandatory colocations allow it.

@@ -75,8 +75,6 @@ pub(super) enum Demand {
 pub(super) struct Prerequisite {
     pub first: ResourceIdx,
     pub demand: Demand,
-    /// An instance that has its role already needs it too, and not only one that takes the role.
-    pub is_lasting: bool,
 }
 
 impl Prerequisite {
@@ -114,6 +112,7 @@ impl Relations {
 
         for ordering in &constraints.orderings {
             if ordering.kind == OrderingKind::Mandatory
+                && ordering.is_symmetrical
                 && ordering.first_phase.raises_role()
                 && ordering.then_phase.raises_role()
             {
@@ -164,7 +163,7 @@ impl Relations {
     }
 }
 
-/// Enters the interleaved prerequisites of a mandatory ordering between starts or promotions.
+/// Enters the interleaved prerequisites of a mandatory, symmetrical ordering between starts or promotions.
 fn add_prerequisites(state: &ClusterState, all: &mut [Neighbours], ordering: &Ordering) {
     let config = &state.config;
     let is_possible =
@@ -179,14 +178,14 @@ fn add_prerequisites(state: &ClusterState, all: &mut [Neighbours], ordering: &Or
         }
 
         // This much also holds if a loop has the instances placed before the promotion of their prerequisite.
-        let placed = Prerequisite { first, demand: Demand::Placed, is_lasting: ordering.is_symmetrical };
+        let placed = Prerequisite { first, demand: Demand::Placed };
         all[instances.slot()].prerequisites.push(placed);
 
         if !is_possible(first, ordering.first_phase) || !is_possible(ordering.then, ordering.then_phase) {
             continue;
         }
         let demand = if ordering.first_phase == Phase::Promote { Demand::Promoted } else { Demand::Started };
-        all[dependent.slot()].prerequisites.push(Prerequisite { demand, ..placed });
+        all[dependent.slot()].prerequisites.push(Prerequisite { first, demand });
     }
 }
 

@@ -193,6 +193,15 @@ impl<'a> Collector<'a, '_> {
                 let site = self.placement.site(state, primitive).or_else(|| state.current_node(primitive));
                 let local = site.and_then(|site| self.locals.get(&(performer, site)).copied());
                 let is_interleaved = state.config.are_interleaved(first, ordering.then);
+                // The SAP guides rely on this: the database must start on a node whose topology agent has failed.
+                let has_partner = local.is_some_and(|local| self.placement.site(state, local).is_some());
+                if is_interleaved
+                    && !ordering.is_symmetrical
+                    && ordering.first_phase.raises_role()
+                    && !has_partner
+                {
+                    continue;
+                }
 
                 let scope = if is_interleaved && ordering.first_phase.raises_role() {
                     Scope::SameNode(local)

@@ -580,7 +580,7 @@ fn an_asymmetrical_ordering_stops_no_interleaved_instance() {
         .cloned("b", "interleave=true")
         .started("b", 1, 0);
     example.constraints += "<rsc_order id='o' first='a-clone' then='b-clone' symmetrical='false'/>";
-    assert_eq!(calls(&example.schedule()), [""; 0]);
+    assert_eq!(calls(&example.schedule()), ["start b n2"]);
 }
 
 #[test]

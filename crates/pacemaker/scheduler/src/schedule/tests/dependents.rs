@@ -76,19 +76,3 @@ fn an_optional_colocation_does_not_keep_a_dependent_from_the_usable_instance() {
         assert_eq!(calls.is_empty(), !moves, "{score}: {calls:?}");
     }
 }
-
-#[test]
-fn a_dependent_leaves_an_instance_whose_later_member_cannot_start_again() {
-    let example = Example { options: "start-failure-is-fatal=false", ..Example::default() }
-        .cloned("base", "")
-        .ban("base-clone", "n1")
-        .started("base", 2, 0)
-        .with_web_group("interleave", "")
-        .started("a", 1, 0)
-        .started("b", 1, 1)
-        .started("a", 2, 0)
-        .started("b", 2, 0)
-        .order_with("base-clone", "web-clone", "symmetrical='false'")
-        .with_address(1);
-    assert_eq!(calls(&example.schedule()), ["start vip n2", "stop a n1", "stop b n1", "stop vip n1"]);
-}

@@ -88,8 +88,9 @@ fn a_promotion_does_not_move_away_from_the_promotion_that_it_needs() {
     assert_eq!(calls(&example.schedule()), [""; 0]);
 }
 
+/// As with Pacemaker 3.0.
 #[test]
-fn a_dependent_leaves_a_failed_instance_that_cannot_start_again() {
+fn an_asymmetrical_ordering_lets_an_instance_restart_without_a_partner() {
     let example = Example { options: "start-failure-is-fatal=false", ..Example::default() }
         .cloned("base", "")
         .ban("base-clone", "n1")
@@ -99,7 +100,7 @@ fn a_dependent_leaves_a_failed_instance_that_cannot_start_again() {
         .started("web", 2, 0)
         .order_with("base-clone", "web-clone", "symmetrical='false'")
         .with_address(1);
-    assert_eq!(calls(&example.schedule()), ["start vip n2", "stop vip n1", "stop web n1"]);
+    assert_eq!(calls(&example.schedule()), ["start web n1", "stop web n1"]);
 }
 
 #[test]
