@@ -367,7 +367,10 @@ fn inherit_modes(state: &mut ClusterState, node: NodeIdx, has_report: bool) {
     // A guest on a remote host has its connection elsewhere, so the maintenance of that host does not cut it off.
     let is_suspended = link.maintenance
         || launcher.is_some_and(|launcher| {
-            launcher.maintenance && launcher.active_on.iter().all(|host| state.node(*host).is_cluster_node())
+            launcher
+                .active_on
+                .iter()
+                .any(|host| state.node_state(*host).maintenance && state.node(*host).is_cluster_node())
         });
     let own = &mut state.observed.nodes[node];
 

@@ -88,3 +88,18 @@ fn a_stacked_instance_is_demoted_before_its_partner() {
 fn a_stacked_instance_that_is_promoted_without_its_partner_is_left_alone() {
     assert_eq!(calls(&stacked(["start=0@1", "start=0@1 promote=0@2"])), [""; 0]);
 }
+
+#[test]
+fn a_guest_is_suspended_by_the_maintenance_of_its_host_but_not_of_its_launcher() {
+    for (meta, attributes, is_recovered) in [("maintenance=true", "", true), ("", "maintenance=true", false)]
+    {
+        let example = Example { attributes: attributes.into(), ..Example::default() }
+            .primitive("vm", &format!("remote-node=guest {meta}"))
+            .primitive("web", "")
+            .prefer("web", "guest")
+            .started("vm", 1, 0);
+        let schedule =
+            with_web_in("guest", "start=0@1 monitor=1@2", &connected(example, "guest", "start=0@1"));
+        assert_eq!(has(&schedule, "web_start_0 guest"), is_recovered);
+    }
+}
