@@ -33,8 +33,8 @@ impl Amounts {
 
     fn add_demand(&mut self, state: &ClusterState, resource: ResourceIdx) {
         let members = state.config.members(state.config.instances(resource).first().unwrap_or(&resource));
-        for (name, text) in members.iter().flat_map(|member| state.resource(*member).utilization.iter()) {
-            *self.0.entry(name.clone()).or_default() += amount(text);
+        for &member in members {
+            self.add(&state.resource(member).utilization);
         }
     }
 
@@ -46,7 +46,22 @@ impl Amounts {
         self.0.get(name).copied().unwrap_or(0)
     }
 
-    pub(super) fn consume(&mut self, utilization: &Table) {
+    pub(crate) fn add(&mut self, utilization: &Table) {
+        for (name, text) in utilization.iter() {
+            *self.0.entry(name.clone()).or_default() += amount(text);
+        }
+    }
+
+    /// Consumes the amounts if all of them are left, and returns whether they were.
+    pub(crate) fn try_consume(&mut self, utilization: &Table) -> bool {
+        let fits = utilization.iter().all(|(name, text)| amount(text) <= self.get(name));
+        if fits {
+            self.consume(utilization);
+        }
+        fits
+    }
+
+    pub(crate) fn consume(&mut self, utilization: &Table) {
         for (name, text) in utilization.iter() {
             *self.0.entry(name.clone()).or_default() -= amount(text);
         }

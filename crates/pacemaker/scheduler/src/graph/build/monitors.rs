@@ -87,8 +87,9 @@ fn posts(draft: &Draft<'_>, primitive: ResourceIdx) -> Vec<Post> {
         .filter_map(|node| vacant_post(draft, primitive, *node));
 
     let mut posts = changed_posts(draft, primitive);
-    let unchanged =
-        active_post(draft, primitive).filter(|own| posts.iter().all(|post| post.node != own.node));
+    let unchanged = active_post(draft, primitive)
+        .or_else(|| held_post(draft, primitive))
+        .filter(|own| posts.iter().all(|post| post.node != own.node));
     posts.extend(unchanged.into_iter().chain(others));
     posts
 }
@@ -286,6 +287,20 @@ fn changed_posts(draft: &Draft<'_>, primitive: ResourceIdx) -> Vec<Post> {
 
     roles.retain(|_, role| *role != Role::Stopped);
     roles.into_iter().map(|(node, role)| Post { node, role, is_interrupted: true }).collect()
+}
+
+/// The node of a healthy instance whose demotion is obstructed. An earlier transition may have cancelled its monitor already.
+fn held_post(draft: &Draft<'_>, primitive: ResourceIdx) -> Option<Post> {
+    let Draft { state, plan, .. } = *draft;
+    let demotion = Phase::Demote.of(primitive);
+    let own = state.resource_state(primitive);
+    let [node] = own.active_on[..] else { return None };
+    let is_held = plan.cause(demotion).is_some() && !plan.performs(demotion);
+    (is_held && !own.failed && *plan.access(node) == plan::Access::Direct).then(|| Post {
+        node,
+        role: Role::Promoted,
+        is_interrupted: reconnects(draft, node),
+    })
 }
 
 /// The primitive's own node, unless it is held up on the way to its role.

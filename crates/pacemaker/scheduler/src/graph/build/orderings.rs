@@ -197,6 +197,21 @@ fn release_capacity(draft: &mut Draft<'_>) {
         let vacated =
             draft.push(Action { work: Work::Vacated, resource: None, node: Some(node), is_pseudo: true });
         draft.require(&stops[node], &[vacated]);
-        draft.order(&[vacated], &starts[node], Strength::Helpful);
+
+        // If resources swap nodes, one cannot wait. That must be one which fits beside those that have yet to leave.
+        let demand =
+            |action: &ActionIdx| Some(&draft.state.resource(draft.actions[*action].resource?).utilization);
+        let mut free = draft.placement.remaining_capacity(node).clone();
+        for arrival in starts[node].iter().filter_map(demand) {
+            free.add(arrival);
+        }
+        for departure in stops[node].iter().filter_map(demand) {
+            free.consume(departure);
+        }
+        let (fitting, waiting): (Vec<_>, Vec<_>) = starts[node]
+            .iter()
+            .partition(|start| demand(start).is_some_and(|arrival| free.try_consume(arrival)));
+        draft.order(&[vacated], &waiting, Strength::Helpful);
+        draft.order(&[vacated], &fitting, Strength::Speculative);
     }
 }

@@ -1,6 +1,6 @@
 //! When a dependent that cannot stop keeps its prerequisite running.
 
-use super::planning::edited;
+use super::planning::{edited, element};
 use super::*;
 
 const AFTER_PROMOTION: &str = "first-action='promote' then-action='start'";
@@ -89,4 +89,17 @@ fn an_unmanaged_instance_keeps_its_partner_running() {
             assert!(!has(&schedule, "do_shutdown n1"));
         }
     }
+}
+
+#[test]
+fn a_primary_that_cannot_be_demoted_is_monitored() {
+    let schedule = edited(&with_blocked("web", "").ban("db-clone", "n1"), |cib| {
+        let operations = cib.append_with(element(cib, "primitive", "db"), "operations", &[]);
+        cib.append_with(
+            operations,
+            "op",
+            &[("id", "op"), ("name", "monitor"), ("interval", "10"), ("role", "Promoted")],
+        );
+    });
+    assert_eq!(calls(&schedule), ["monitor db n1"]);
 }

@@ -89,3 +89,28 @@ fn a_group_migrates_while_its_prerequisite_starts_on_a_third_node() {
     assert_sequence(&schedule, &["vm_migrate_to_0 n1", "vm_stop_0 n1", "fs_stop_0 n1"]);
     assert_eq!(schedule.graph.awaited_loop(find(&schedule, "vm_migrate_to_0 n1")), None);
 }
+
+#[test]
+fn a_swap_begins_with_the_migration_that_fits() {
+    let example = Example { options: "placement-strategy=utilization", ..Example::default() }
+        .primitive("a", "allow-migrate=true")
+        .primitive("b", "allow-migrate=true")
+        .started("a", 1, 0)
+        .started("b", 2, 0)
+        .prefer("a", "n2")
+        .prefer("b", "n1");
+    for (small, large, sequence) in [
+        ("n1", "n2", ["a_stop_0 n1", "b_migrate_to_0 n2"]),
+        ("n2", "n1", ["b_stop_0 n2", "a_migrate_to_0 n1"]),
+    ] {
+        let schedule = edited(&example, |cib| {
+            for (kind, id, memory) in
+                [("node", small, "1"), ("node", large, "2"), ("primitive", "a", "1"), ("primitive", "b", "1")]
+            {
+                let set = cib.append_with(element(cib, kind, id), "utilization", &[("id", "u")]);
+                cib.append_with(set, "nvpair", &[("id", "p"), ("name", "memory"), ("value", memory)]);
+            }
+        });
+        assert_sequence(&schedule, &sequence);
+    }
+}
