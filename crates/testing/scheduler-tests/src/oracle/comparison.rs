@@ -341,7 +341,10 @@ pub fn faults_of_reference(config: &Configuration<'_>, theirs: &Course, ours: &C
         found.push(format!("stalls before '{name}'"));
     }
     match theirs.rest {
-        Some(_) => found.extend(super::validity::violations(config, theirs.last())),
+        Some(_) => {
+            found.extend(super::validity::violations(config, theirs.last()));
+            found.extend(super::validity::without_authority(config, theirs.last()));
+        }
         None => found.push(format!("never rests: {}", theirs.last().graph.names().join(", "))),
     }
 

@@ -38,6 +38,8 @@ pub enum Demand {
     Ordering,
     Outcome,
     Validity,
+    /// Nothing has a role without quorum or its ticket. No case may be listed as an exception.
+    Authority,
     Node,
     Invariance,
     Format,
@@ -134,9 +136,11 @@ impl Trial<'_> {
 
         for answer in ours.answers() {
             verdict.add(Demand::Validity, safety::violations(config, answer));
+            verdict.add(Demand::Authority, safety::without_authority(config, answer));
         }
         if ours.rest.is_some() {
             verdict.add(Demand::Validity, validity::violations(config, ours.last()));
+            verdict.add(Demand::Authority, validity::without_authority(config, ours.last()));
         }
 
         if theirs.first.graph.actions.is_empty() {

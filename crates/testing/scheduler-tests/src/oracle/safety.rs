@@ -9,12 +9,9 @@ use super::graph::Action;
 pub fn violations(config: &Configuration<'_>, answer: &Answer) -> Vec<String> {
     let mut found = Vec::new();
     let orderings = config.orderings();
-    for (name, action) in &answer.graph.actions {
+    for (name, action) in raising_actions(config, answer) {
         let resource = action.resource.as_str();
         let is_promotion = action.task == "promote";
-        if !(is_promotion || action.task == "start") || !config.is_ordinary(resource) {
-            continue;
-        }
 
         let limit = if is_promotion {
             config.promoted_max(resource)
@@ -30,13 +27,6 @@ pub fn violations(config: &Configuration<'_>, answer: &Answer) -> Vec<String> {
         let opposite = name.replacen(&action.task, if is_promotion { "demote" } else { "stop" }, 1);
         if answer.graph.actions.get(&opposite).is_some_and(|first| !action.follows(first)) {
             found.push(format!("'{name}' does not wait for '{opposite}'"));
-        }
-
-        if !config.has_quorum() && stops_without_quorum(config, resource) {
-            found.push(format!("'{name}' runs without quorum"));
-        }
-        for constraint in missing_tickets(config, resource, is_promotion) {
-            found.push(format!("'{name}' runs without the ticket of {}", id(constraint)));
         }
 
         for ordering in &orderings {
@@ -64,6 +54,30 @@ pub fn violations(config: &Configuration<'_>, answer: &Answer) -> Vec<String> {
         }
     }
     found
+}
+
+/// The starts and promotions that lack quorum or a ticket.
+pub fn without_authority(config: &Configuration<'_>, answer: &Answer) -> Vec<String> {
+    let mut found = Vec::new();
+    for (name, action) in raising_actions(config, answer) {
+        let resource = action.resource.as_str();
+        if !config.has_quorum() && stops_without_quorum(config, resource) {
+            found.push(format!("'{name}' runs without quorum"));
+        }
+        for constraint in missing_tickets(config, resource, action.task == "promote") {
+            found.push(format!("'{name}' runs without the ticket of {}", id(constraint)));
+        }
+    }
+    found
+}
+
+fn raising_actions<'a>(
+    config: &Configuration<'_>,
+    answer: &'a Answer,
+) -> impl Iterator<Item = (&'a String, &'a Action)> {
+    answer.graph.actions.iter().filter(|(_, action)| {
+        matches!(action.task.as_str(), "start" | "promote") && config.is_ordinary(&action.resource)
+    })
 }
 
 /// Whether the instance on a node has given up its role by the time of the action.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-use super::Verdict;
+use super::{Demand, Verdict};
 
 pub const KNOWN_FAILURES: &str = include_str!("../../known-failures.txt");
 
@@ -52,10 +52,11 @@ impl Tally {
 
         let mut sections: BTreeMap<String, Vec<&String>> = BTreeMap::new();
         for (demand, line) in &verdict.violations {
-            sections.entry(format!("{demand:?}").to_lowercase()).or_default().push(line);
+            sections.entry(name(*demand)).or_default().push(line);
         }
         let failed: BTreeSet<_> = sections.keys().cloned().collect();
-        let known = self.known.get(case).cloned().unwrap_or_default();
+        let mut known = self.known.get(case).cloned().unwrap_or_default();
+        known.remove(&name(Demand::Authority));
         let (count, label) = if failed != known {
             (&mut self.failed, "FAILED")
         } else if failed.is_empty() {
@@ -111,4 +112,8 @@ impl Tally {
             Ok(totals)
         }
     }
+}
+
+fn name(demand: Demand) -> String {
+    format!("{demand:?}").to_lowercase()
 }

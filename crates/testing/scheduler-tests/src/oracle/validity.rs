@@ -1,5 +1,7 @@
 //! The validity of a cluster at rest, judged without a reference.
 
+use std::collections::BTreeSet;
+
 use base::Score;
 use xml::Element;
 
@@ -7,8 +9,7 @@ use super::answer::{Answer, Instance, Status};
 use super::configuration::{Configuration, Relation, id, means_promoted, score, value};
 use super::safety::{missing_tickets, stops_without_quorum};
 
-pub fn violations(config: &Configuration<'_>, rest: &Answer) -> Vec<String> {
-    let status = &rest.before;
+fn can_be_corrected(config: &Configuration<'_>, rest: &Answer) -> bool {
     // A cluster that waits for a fencing, is frozen or has an ordering loop cannot correct its state.
     let is_frozen = !config.has_quorum() && !matches!(config.option("no-quorum-policy"), None | Some("stop"));
     // Nothing is managed while fencing is enabled without a device.
@@ -17,11 +18,11 @@ pub fn violations(config: &Configuration<'_>, rest: &Answer) -> Vec<String> {
             .cib
             .path(&["configuration", "resources"])
             .is_some_and(|all| all.descendants().all(|element| element.attr("class") != Some("stonith")));
-    if status.has_unclean_node || lacks_device || is_frozen || !rest.graph.stalled.is_empty() {
-        return Vec::new();
-    }
+    !rest.before.has_unclean_node && !lacks_device && !is_frozen && rest.graph.stalled.is_empty()
+}
 
-    // Neither can it stop what a resource outside its control depends on.
+/// The resources that the cluster must leave as they are.
+fn uncontrolled(config: &Configuration<'_>, status: &Status) -> BTreeSet<String> {
     let mut frozen = status.frozen.clone();
     for constraint in config.entries("constraints", "rsc_ticket") {
         // The status does not show that a lost ticket has frozen a resource.
@@ -33,7 +34,39 @@ pub fn violations(config: &Configuration<'_>, rest: &Answer) -> Vec<String> {
             frozen.extend(config.named_by(constraint).into_iter().map(str::to_string));
         }
     }
-    let excused = config.related(&frozen);
+    frozen
+}
+
+/// What is still active without quorum or its ticket. A blocked or unmanaged resource excuses no other.
+pub fn without_authority(config: &Configuration<'_>, rest: &Answer) -> Vec<String> {
+    let mut found = Vec::new();
+    if !can_be_corrected(config, rest) {
+        return found;
+    }
+
+    let frozen = uncontrolled(config, &rest.before);
+    for Instance { resource, node, is_promoted, .. } in &rest.before.instances {
+        if frozen.contains(resource) || config.top(resource).is_none_or(|top| frozen.contains(id(top))) {
+            continue;
+        }
+        if !config.has_quorum() && stops_without_quorum(config, resource) {
+            found.push(format!("{resource} rests on {node} without quorum"));
+        }
+        for constraint in missing_tickets(config, resource, *is_promoted) {
+            found.push(format!("{resource} rests on {node} without the ticket of {}", id(constraint)));
+        }
+    }
+    found
+}
+
+pub fn violations(config: &Configuration<'_>, rest: &Answer) -> Vec<String> {
+    if !can_be_corrected(config, rest) {
+        return Vec::new();
+    }
+
+    // The cluster cannot stop what a resource outside its control depends on.
+    let status = &rest.before;
+    let excused = config.related(&uncontrolled(config, status));
     let is_judged =
         |instance: &&Instance| config.top(&instance.resource).is_some_and(|top| !excused.contains(id(top)));
     let mut check = Check {
@@ -76,12 +109,6 @@ impl<'a> Check<'a> {
             }
             if self.status.standby.contains(&instance.node) {
                 self.report(instance, "although the node is in standby");
-            }
-            if !self.config.has_quorum() && stops_without_quorum(self.config, &instance.resource) {
-                self.report(instance, "without quorum");
-            }
-            for constraint in missing_tickets(self.config, &instance.resource, instance.is_promoted) {
-                self.report(instance, &format!("without the ticket of {}", id(constraint)));
             }
         }
     }

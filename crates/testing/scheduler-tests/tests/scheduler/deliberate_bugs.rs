@@ -166,8 +166,6 @@ fn broken_constraints_are_found() {
         ),
         (order, "against x"),
         (&format!("{order}<rsc_ticket id='y' rsc='a' ticket='t'/>"), "prerequisite"),
-        (TICKET, "runs without the ticket"),
-        (TICKET, "n1 without the ticket"),
     ] {
         assert_found(&with(&new_cluster(), constraint), OVERLOOKS_X, Demand::Validity, text);
     }
@@ -176,8 +174,6 @@ fn broken_constraints_are_found() {
 #[test]
 fn broken_limits_are_found() {
     for (lax, strict, text) in [
-        ("have-quorum=\"1", "have-quorum=\"0", "runs without quorum"),
-        ("have-quorum=\"1", "have-quorum=\"0", "n1 without quorum"),
         ("clone-max\" value=\"2", "clone-max\" value=\"1", "limit of instances"),
         ("promoted-max\" value=\"2", "promoted-max\" value=\"1", "limit of promoted"),
         ("value=\"default", "value=\"utilization", "capacity"),
@@ -248,4 +244,36 @@ fn a_run_passes_only_with_exactly_the_listed_failures() {
     assert!(!passes("case rest", Ok(Verdict::default())));
     assert!(!passes("", Err("the reference has crashed".to_string())));
     assert!(Tally::default().finish(false).is_err());
+}
+
+const ASSUMES_QUORUM: Bug<'_> = Bug::Misreads("have-quorum=\"0", "have-quorum=\"1");
+
+fn without_quorum(cib: &Document) -> Document {
+    replaced(cib, "have-quorum=\"1", "have-quorum=\"0")
+}
+
+#[test]
+fn a_start_without_quorum_or_ticket_is_found() {
+    assert_found(&with(&new_cluster(), TICKET), OVERLOOKS_X, Demand::Authority, "runs without the ticket");
+    assert_found(&without_quorum(&new_cluster()), ASSUMES_QUORUM, Demand::Authority, "runs without quorum");
+}
+
+#[test]
+fn an_unmanaged_dependent_excuses_no_lack_of_quorum_or_ticket() {
+    let mut cib = with(&running(), "<rsc_order id='o' first='a' then='b'/>");
+    let meta = cib.append_with(select(&cib, "//primitive[@id='b']")[0], "meta_attributes", &[("id", "m")]);
+    cib.append_with(meta, "nvpair", &[("id", "p"), ("name", "is-managed"), ("value", "false")]);
+
+    assert_found(&with(&cib, TICKET), OVERLOOKS_X, Demand::Authority, "a rests on n1 without the ticket");
+    assert_found(&without_quorum(&cib), ASSUMES_QUORUM, Demand::Authority, "a rests on n1 without quorum");
+}
+
+#[test]
+fn a_lack_of_quorum_cannot_be_listed() {
+    let mut tally = Tally::new("case authority", false);
+    tally.add(
+        "case",
+        &Ok(Verdict { violations: [(Demand::Authority, String::new())].into(), ..Verdict::default() }),
+    );
+    assert!(tally.finish(false).is_err());
 }
