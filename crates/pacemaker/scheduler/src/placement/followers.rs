@@ -13,7 +13,7 @@ use super::units::{Link, Unit};
 use super::{Board, ScoreReason, ScoreTable, table};
 use crate::constraints::{Colocation, ColocationIdx};
 use crate::node_map::{NodeMask, Scores};
-use crate::{NodeIdx, ResourceIdx, Role};
+use crate::{ResourceIdx, Role};
 
 /// The most optional colocations in a row that pass a preference on. Each one weakens it, and the limit keeps long chains cheap.
 const OPTIONAL_LINKS_MAX: u32 = 4;
@@ -132,6 +132,8 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
         return granted;
     }
 
+    let occupied = occupied_nodes(board, unit, &scores);
+
     // A follower counts once, so a mandatory way to it has to be found before an optional one.
     let mut optional = VecDeque::new();
     let mut is_mandatory_done = false;
@@ -146,13 +148,18 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
         let follower = path.last.other;
         let is_new = seen.insert(follower.resource());
         let is_direct = path.first == path.last.colocation;
-        if follower.resource() == unit.resource()
-            || !(is_new || is_direct)
-            || demotes_in_vain(board, unit, path)
-        {
+        if follower.resource() == unit.resource() || !(is_new || is_direct) {
             continue;
         }
         let mut preferred = preference(board, unit, path, outlook);
+        // A ban moves the unit only if the follower can come along. One that stays where it is still speaks for its own followers.
+        let possible = board.possible.nodes(follower);
+        let is_futile = path.weight > 0.0 && is_futile_ban(&preferred, possible, &occupied);
+        if is_futile {
+            preferred = scores.map(|own| own.and(Some(Score::ZERO)));
+        }
+        let is_stranded = is_futile && possible.count() == 0;
+
         // The unit makes way for a follower that avoids it only if that follower has nowhere else to go.
         if path.weight < 0.0 && !is_cornered(board, unit, path, &preferred) {
             preferred = scores.combine(&preferred, |own, theirs| own.and(theirs.max(Some(Score::ZERO))));
@@ -168,7 +175,7 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
                 .filter_map(|(_, score, is_full)| score.filter(|_| is_displaced || !is_full))
                 .max()
         };
-        let is_granted = best(&sum) >= best(&scores).min(Some(Score::ZERO));
+        let is_granted = !is_stranded && best(&sum) >= best(&scores).min(Some(Score::ZERO));
         if is_granted {
             scores = sum;
             let is_bound = path.is_binding && !matches!(follower, Unit::Promoted(_));
@@ -210,18 +217,25 @@ pub(super) fn report_limit(board: &mut Board<'_>) {
     }
 }
 
-/// Whether a follower is banned from the nodes of all promoted instances, but is disabled and so gains nothing from a switchover.
-fn demotes_in_vain(board: &Board<'_>, unit: Unit, path: Path) -> bool {
+/// The nodes on which a primitive runs or a clone is promoted, as far as it has a score there and so could stay.
+fn occupied_nodes(board: &Board<'_>, unit: Unit, scores: &Scores) -> NodeMask {
     let state = board.state;
-    let (Unit::Promoted(clone), Unit::Single(follower)) = (unit, path.last.other) else { return false };
-    if !path.is_binding || state.resource(follower).role_limit != Some(Role::Stopped) {
-        return false;
-    }
+    let holders = match unit {
+        Unit::Single(primitive) => vec![primitive],
+        Unit::Instances(_) => Vec::new(),
+        Unit::Promoted(clone) => {
+            state.config.primitives(clone).filter(|part| state.role(*part) == Role::Promoted).collect()
+        }
+    };
+    let nodes = holders.into_iter().filter_map(|holder| board.current_node(holder));
+    NodeMask::of(nodes.filter(|node| scores.get(*node).is_some()))
+}
 
-    let promoted =
-        state.config.instances(clone).iter().filter(|instance| state.role(**instance) == Role::Promoted);
-    let nodes = promoted.filter_map(|instance| board.current_node(*instance));
-    nodes.filter_map(|node| board.own_scores[follower].get(node)).max() == Some(Score::MINUS_INFINITY)
+/// Whether a follower rejects all nodes that the unit occupies, although it can run on no other.
+fn is_futile_ban(preferred: &Scores, possible: &NodeMask, occupied: &NodeMask) -> bool {
+    occupied.count() > 0
+        && occupied.nodes().all(|node| preferred.get(node) <= Some(Score::MINUS_INFINITY))
+        && possible.nodes().all(|node| occupied.get(node))
 }
 
 /// Whether a follower has one node left. A node that is down still counts, so that its loss moves no primary. A group is judged by
@@ -359,14 +373,6 @@ fn has_influence(board: &Board<'_>, colocation: &Colocation, primary: Unit) -> b
 /// A follower's own score on each node of the unit.
 fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Scores {
     let follower = path.last.other;
-    // A follower that is blocked after a failure cannot leave its node, so its ban there must not cause a switchover.
-    if let (Unit::Promoted(_), Unit::Single(primitive)) = (unit, follower)
-        && let Some(current) = blocked_node(board, primitive)
-        && board.own_scores[primitive].get(current) < Some(Score::ZERO)
-    {
-        return Scores::uniform(board.state.config.nodes.len(), Some(Score::ZERO));
-    }
-
     let remaining = match outlook {
         Outlook::Own => None,
         Outlook::Remaining => remaining_scores(board, unit, path),
@@ -377,6 +383,22 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Sc
     let colocation = &board.placement.colocations[path.last.colocation];
     if path.optional_links > 0 || (matches!(unit, Unit::Promoted(_)) && !colocation.is_explicit()) {
         scores = without_group_bans(board, follower.resource(), scores);
+    }
+
+    // The unit joins the other primaries of a follower on a node where all of them can run, even if they are placed later.
+    let possible = board.possible.nodes(follower);
+    let decides_node = match unit {
+        Unit::Single(_) => true,
+        Unit::Instances(_) => false,
+        Unit::Promoted(_) => board.placement.colocations[path.first].primary_role == Some(Role::Promoted),
+    };
+    if path.is_binding
+        && decides_node
+        && !matches!(follower, Unit::Promoted(_))
+        && possible.count() > 0
+        && board.state.is_controlled(follower.resource())
+    {
+        scores = scores.combine(possible, |score, is_possible| score.filter(|_| is_possible));
     }
 
     // Only the first member has the locations of its group, but each one brings the group to its primary.
@@ -410,15 +432,6 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Sc
         *entry = score.max(*entry);
     }
     board.state.config.nodes.indices().map(|node| best.get(&zone_of(node)).copied()).collect()
-}
-
-/// The node on which a primitive, or another member of its group, is blocked after a failure.
-fn blocked_node(board: &Board<'_>, primitive: ResourceIdx) -> Option<NodeIdx> {
-    let state = board.state;
-    let top = state.config.top(primitive);
-    let blocked =
-        state.config.members(&top).iter().find(|member| state.resource_state(**member).is_abandoned())?;
-    board.current_node(*blocked)
 }
 
 /// The scores of a later member of a group, with only its stickiness where the group is banned. If each member passed that ban on,

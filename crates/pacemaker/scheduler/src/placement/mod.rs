@@ -7,6 +7,7 @@ mod agenda;
 mod capacity;
 mod followers;
 mod own;
+mod possible;
 mod primaries;
 mod roles;
 mod seats;
@@ -24,6 +25,7 @@ use cib_model::fast_hash::FastMap;
 use agenda::Agenda;
 pub use capacity::Amounts;
 pub(crate) use own::own_scores;
+use possible::Possible;
 pub use roles::{Candidate, Refusal};
 pub use table::{ScoreReason, ScoreStep, ScoreTable};
 pub(crate) use tickets::apply_losses;
@@ -116,6 +118,7 @@ struct Board<'a> {
     placement: Placement,
     /// The scores of each resource before any decision.
     own_scores: IndexVec<ResourceIdx, Scores>,
+    possible: Possible,
     /// For an instance that is placed against the wish of a follower, its score without that wish.
     uncontested_scores: FastMap<ResourceIdx, Score>,
     is_decided: Vec<bool>,
@@ -135,6 +138,7 @@ pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
     let mut board = Board::new(state, constraints, &relations, colocations);
     let agenda = Agenda::new(&board);
     board.turns = agenda.turns;
+    board.possible = Possible::new(&board, &agenda.mandatory_first);
 
     // In a loop, precedence decides which colocation is passed over, unless that defeats a mandatory constraint.
     if agenda.by_precedence != agenda.mandatory_first {
@@ -196,6 +200,7 @@ impl<'a> Board<'a> {
             relations,
             own_scores: placement.tables.iter().map(|table| table.scores().clone()).collect(),
             placement,
+            possible: Possible::default(),
             uncontested_scores: FastMap::default(),
             is_decided: vec![false; Unit::slots(state)],
             turns: Vec::new(),

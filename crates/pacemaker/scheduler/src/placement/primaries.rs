@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use base::Score;
 
-use super::units::{Demand, Link, Prerequisite, Unit};
+use super::units::{Demand, Prerequisite, Unit};
 use super::{Board, Placement, ScoreReason, ScoreTable};
 use crate::constraints::{Colocation, ColocationIdx};
 use crate::node_map::{NodeMask, Scores};
@@ -238,19 +238,10 @@ pub(super) fn has_needed_promotions(board: &Board<'_>, unit: Unit) -> bool {
 
 /// A unit, and the clones and bundles of which it needs an instance on its own node, directly or through one another.
 fn with_local_instances(board: &Board<'_>, unit: Unit) -> Vec<Unit> {
-    let is_binding = |link: &&Link| {
-        let colocation = &board.placement.colocations[link.colocation];
-        colocation.score == Score::INFINITY && colocation.is_by_node()
-    };
-
     let mut found = vec![unit];
     let mut unvisited = vec![unit];
     while let Some(next) = unvisited.pop() {
-        let neighbours = board.relations.of(next);
-        let primaries = neighbours.primaries.iter().filter(is_binding).map(|link| link.other);
-        let prerequisites = neighbours.prerequisites.iter().map(|needed| needed.unit(board.state));
-        let basis = matches!(next, Unit::Promoted(_)).then_some(Unit::Instances(next.resource()));
-        for other in primaries.chain(prerequisites).chain(basis) {
+        for other in super::possible::supports(board, next) {
             if matches!(other, Unit::Instances(_)) && !found.contains(&other) {
                 found.push(other);
                 unvisited.push(other);

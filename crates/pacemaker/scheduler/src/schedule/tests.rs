@@ -2,6 +2,8 @@
 
 mod interruptions;
 
+mod following;
+
 mod holding;
 
 mod loops;

@@ -1,0 +1,95 @@
+//! A healthy primary moves for a follower if, and only if, that lets the follower run.
+
+use super::*;
+
+impl Example {
+    fn running(self, id: &str, meta: &str) -> Example {
+        self.primitive(id, meta).started(id, 1, 0)
+    }
+
+    fn with_promoted_db(mut self, dependent: &str, score: &str) -> Example {
+        self.constraints += &format!(
+            "<rsc_colocation id='c' rsc='{dependent}' with-rsc='db-clone' with-rsc-role='Promoted' score='{score}'/>"
+        );
+        self.with_promotable("db", [150, 100])
+    }
+}
+
+#[test]
+fn the_ban_of_an_unmanaged_follower_causes_no_takeover() {
+    for (meta, moves) in [("maintenance=true", false), ("is-managed=false", false), ("", true)] {
+        for score in ["4000", "INFINITY"] {
+            let example = Example::default()
+                .running("ip", meta)
+                .grouped("front")
+                .ban("front", "n1")
+                .with_promoted_db("front", score);
+            assert_eq!(has(&example.schedule(), "db_demote_0 n1"), moves, "{meta} {score}");
+        }
+    }
+}
+
+#[test]
+fn the_ban_of_a_follower_that_can_run_nowhere_causes_no_takeover() {
+    let example = Example::default()
+        .running("fs", "")
+        .running("app", "")
+        .running("ip", "")
+        .running("web", "")
+        .with_promoted_db("fs", "INFINITY")
+        .colocate("app", "fs")
+        .colocate("ip", "fs")
+        .colocate("web", "app")
+        .colocate("web", "ip")
+        .ban("ip", "n2")
+        .ban("web", "n1");
+    assert_eq!(calls(&example.schedule()), ["stop web n1"]);
+}
+
+#[test]
+fn the_ban_of_either_primary_moves_the_whole_stack() {
+    for banned in ["ip", "fs", "db-clone"] {
+        // The transition may be aborted after the stop of the follower.
+        for results in ["start=0@1", "start=0@1 stop=0@2"] {
+            let example = Example::default()
+                .running("ip", "")
+                .running("fs", "")
+                .with_promoted_db("fs", "INFINITY")
+                .primitive("web", "")
+                .recorded("web", 1, results)
+                .colocate("web", "ip")
+                .colocate("web", "fs")
+                .ban(banned, "n1");
+            assert!(has(&example.schedule(), "web_start_0 n2"), "{banned} {results}");
+        }
+    }
+}
+
+#[test]
+fn a_primary_stays_with_an_unmanaged_follower_whose_other_primary_moves() {
+    let example = Example::default()
+        .running("fs", "")
+        .running("ip", "")
+        .running("web", "maintenance=true")
+        .colocate("web", "fs")
+        .colocate("web", "ip")
+        .ban("fs", "n1");
+    assert_eq!(calls(&example.schedule()), ["start fs n2", "stop fs n1"]);
+}
+
+#[test]
+fn an_address_stays_if_the_agent_allows_no_promotion_elsewhere() {
+    let mut example = Example { attributes: "master-db=10".into(), ..Example::default() }
+        .running("ip", "")
+        .running("fs", "")
+        .running("web", "")
+        .cloned("db", "promotable=true")
+        .recorded("db", 1, "start=0@1 promote=0@2")
+        .started("db", 2, 0)
+        .colocate("web", "ip")
+        .colocate("web", "fs")
+        .ban("fs", "n1");
+    example.constraints +=
+        "<rsc_colocation id='c' rsc='fs' with-rsc='db-clone' with-rsc-role='Promoted' score='INFINITY'/>";
+    assert_eq!(calls(&example.schedule()), ["stop fs n1", "stop web n1"]);
+}
