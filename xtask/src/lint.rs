@@ -9,6 +9,7 @@ use crate::run::{command, root, stdout};
 /// The Python programs that mypy checks, each as a unit. The other Python files are tests.
 const TYPED_PYTHON: &[&[&str]] = &[
     &["packaging/hang_up.py"],
+    &["tests/architectures/runner"],
     &["tests/booth"],
     &["tests/released"],
     &["tests/soak/runner"],

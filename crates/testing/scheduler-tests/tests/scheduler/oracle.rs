@@ -1,5 +1,7 @@
 //! The oracle on the suite, and on a sample of each generator. `cargo xtask scheduler-oracle` runs single cases and more seeds.
 
+use std::process::Command;
+
 use scheduler_tests::oracle::{KNOWN_FAILURES, Reference, Source, Tally, judge, suite_case};
 use scheduler_tests::random::{Clusters, Pool, inputs};
 use scheduler_tests::simulator::{Builtin, Program};
@@ -67,4 +69,22 @@ fn the_oracle_holds_on_random_configurations() {
     for source in [Source::Random, Source::Rules, Source::CloneMeta] {
         assert_holds(&source, 1..=4);
     }
+}
+
+/// `tests/architectures/README.md` describes the longer runs.
+#[test]
+fn no_reference_architecture_fails_over_worse_than_with_pacemaker() {
+    let Program(reference) = Program::pacemaker_3();
+    if !test_support::has_upstream(&[&reference.to_string_lossy()]) {
+        return;
+    }
+
+    let status = Command::new("python3")
+        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/architectures"))
+        .args(["-B", "-m", "runner", env!("CARGO_BIN_EXE_scheduler-simulate")])
+        .arg(reference)
+        .args(["--events", r"^(lose n1|standby n1|ban \S+ n1|revoke \S+)$"])
+        .status()
+        .expect("Python is installed");
+    assert!(status.success());
 }

@@ -1,0 +1,1 @@
+"""Compares two schedulers on reference architectures. See ../README.md."""
