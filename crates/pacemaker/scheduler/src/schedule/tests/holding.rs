@@ -103,3 +103,18 @@ fn a_primary_that_cannot_be_demoted_is_monitored() {
     });
     assert_eq!(calls(&schedule), ["monitor db n1"]);
 }
+
+/// As with Pacemaker, whose transition stalls before the stop.
+#[test]
+fn with_fencing_an_unmanaged_instance_keeps_its_partner_running_without_quorum() {
+    for meta in ["is-managed=false", "maintenance=true"] {
+        let example = Example { options: "fencing-enabled=true have-watchdog=true", ..Example::default() }
+            .cloned("dlm", "interleave=true")
+            .cloned("fs", &format!("interleave=true {meta}"))
+            .order("dlm-clone", "fs-clone")
+            .started("dlm", 1, 0)
+            .started("dlm", 2, 0)
+            .started("fs", 1, 0);
+        assert_eq!(calls(&without_quorum(&example)), ["stop dlm n2"], "{meta}");
+    }
+}
