@@ -24,6 +24,9 @@ reports! {
     }
 }
 
+/// What `crm configure show` and reports print for a secret. Other displays print more of the same character.
+const SHORTEST_PLACEHOLDER: &str = "******";
+
 /// The values of the operation option `on-fail`.
 pub const ON_FAIL: &[&str] =
     &["block", "demote", "fence", "ignore", "restart", "restart-container", "standby", "stop"];
@@ -144,8 +147,11 @@ fn is_percentage(value: &str) -> bool {
     value.strip_suffix('%').is_some_and(|n| !n.is_empty() && n.chars().all(|c| c.is_ascii_digit()))
 }
 
-/// The errors in the values of one element, if it is a set of options or an operation.
+/// The errors in the values of one element, if it is a set of options, an operation or a masked secret.
 pub fn check_element(element: Element<'_>) -> Vec<Report> {
+    if let Some(report) = check_placeholder(element) {
+        return vec![report];
+    }
     if element.name() == "op" {
         return element
             .attrs()
@@ -164,7 +170,7 @@ pub fn check_element(element: Element<'_>) -> Vec<Report> {
 fn check_placeholder(element: Element<'_>) -> Option<Report> {
     let name = element.attr("name").unwrap_or(element.name());
     let mut values = FREE_TEXT_ATTRIBUTES.into_iter().filter_map(|attribute| element.attr(attribute));
-    let is_masked = values.any(|value| base::has_placeholder(name, value, base::HIDDEN_VALUE));
+    let is_masked = values.any(|value| base::has_placeholder(name, value, SHORTEST_PLACEHOLDER));
     is_masked.then(|| Report::forceable(ValueReport::Placeholder { option_name: name.into() }))
 }
 
@@ -176,10 +182,7 @@ pub fn introduced(before: &Document, after: &Document) -> Vec<Report> {
         let elements =
             sections.filter(|section| section.name() != "crm_config").flat_map(Element::descendants);
         elements.flat_map(|element| {
-            check_element(element)
-                .into_iter()
-                .chain(check_placeholder(element))
-                .map(move |found| (element.attr("id"), found))
+            check_element(element).into_iter().map(move |found| (element.attr("id"), found))
         })
     }
     let mut found: Vec<_> = all(after).collect();
@@ -193,6 +196,19 @@ pub fn introduced(before: &Document, after: &Document) -> Vec<Report> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_placeholder_of_any_display_is_refused() {
+        for (name, value, errors) in [
+            ("password", "******", 1),
+            ("password", base::HIDDEN_VALUE, 1),
+            ("options", "password=******,vers=3.1", 1),
+            ("banner", "******", 0),
+        ] {
+            let pair = Document::parse(&format!("<nvpair id='p' name='{name}' value='{value}'/>")).unwrap();
+            assert_eq!(check_element(pair.root_element()).len(), errors, "{name}={value}");
+        }
+    }
 
     /// The types are those of Pacemaker Explained.
     #[test]
