@@ -4,8 +4,7 @@
 //! ([`Peer::is_restarting`]). What happens then depends on what the node still knows:
 //!
 //! - With its history and transient attributes, it joins, and the actions that it is still running stay in flight.
-//! - Without them, after too many exits, or if its Corosync has exited, it is kept out for one transition, which fences it
-//!   as upstream would have.
+//! - Without them, or after too many exits, it is kept out for one transition, which fences it as upstream would have.
 //! - If it joins although the state of some resources is unknown, they are probed before anything else happens.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +25,7 @@ use crate::transition::{Action, Graph, Kind};
 /// pauses all transitions, so a node that keeps failing would prevent any recovery.
 const FORGIVEN_EXITS_MAX: usize = 3;
 const FORGIVENESS_WINDOW_MS: u64 = 5 * 60_000;
-/// For how long after an unforgiven exit a node may not join unfenced, in ms. A member needs this limit, because it does not learn
+/// For how long after one more exit a node may not join unfenced, in ms. A member needs this limit, because it does not learn
 /// that the DC has admitted the node after all.
 const BARRED_MS: u64 = 20_000;
 
@@ -54,18 +53,18 @@ impl Returns {
         self.unprobed.insert(id);
         let Some(until_ms) = cx.peers.get(id).and_then(Peer::returns_by_ms) else { return };
 
-        let cause = if how == Departure::CorosyncExit && has_fencing(&env.options()) {
-            "has lost its Corosync".to_string()
-        } else if how == Departure::AfterOwnPause || self.forgive(id, env.now_ms) {
-            // A pause of this node is not the peer's fault, so it is not counted.
+        // A pause of this node is not the peer's fault, so it is not counted.
+        if how == Departure::AfterOwnPause || self.forgive(id, env.now_ms) {
             self.awaited.insert(id, until_ms);
             return;
-        } else {
-            let minutes = FORGIVENESS_WINDOW_MS / 60_000;
-            format!("has left unexpectedly more than {FORGIVEN_EXITS_MAX} times in {minutes} minutes")
-        };
+        }
 
-        cx.out.log_at(Level::Warning, format!("{} {cause}: treating it as lost", cx.peers.name(id)));
+        let name = cx.peers.name(id);
+        let minutes = FORGIVENESS_WINDOW_MS / 60_000;
+        let text = format!(
+            "{name} has left unexpectedly more than {FORGIVEN_EXITS_MAX} times in {minutes} minutes: treating it as lost"
+        );
+        cx.out.log_at(Level::Warning, text);
         cx.peers.stop_waiting_for(id);
         self.awaited.remove(&id);
         self.barred_until_ms.insert(id, env.now_ms + BARRED_MS);
@@ -128,7 +127,7 @@ impl Returns {
 
         let name = cx.peers.name(id);
         let how = if is_barred {
-            "after a failure that requires fencing"
+            "after too many failures"
         } else {
             "without its resource history and transient attributes"
         };

@@ -198,7 +198,12 @@ impl Cluster {
         }
         self.ring.paused.remove(&id);
         self.resume(id);
-        self.judge(|judge| judge.daemon_crashed(id));
+        // With fencing, no transition waits for the node.
+        if self.has_fencing {
+            self.judge(|judge| judge.node_lost(id));
+        } else {
+            self.judge(|judge| judge.daemon_crashed(id));
+        }
         self.tell(format!("FAULT the engine of {} crashes", name(id)));
         self.blame(id);
         self.part(id, false);
