@@ -272,6 +272,18 @@ fn a_node_that_returns_without_its_state_is_fenced_before_the_takeover() {
 }
 
 #[test]
+fn without_fencing_nothing_moves_if_corosync_and_the_controller_crash_together() {
+    let Some(c) = cluster_with_agent("together", 2) else { return };
+    c.promote_database();
+    c.take("nodo2", "calls");
+
+    c.ok("nodo1", "kill -STOP $(pidof pacemaker-controld)");
+    c.crash("nodo1", "corosync pacemaker-controld");
+    c.settle();
+    assert_eq!(c.take("nodo2", "calls"), [""; 0], "{}", c.state());
+}
+
+#[test]
 fn with_fencing_a_node_whose_corosync_ends_is_fenced() {
     let Some(c) = cluster_with_agent("expelled", 2) else { return };
     c.ok("nodo1", FENCING);

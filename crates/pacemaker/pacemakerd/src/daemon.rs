@@ -349,7 +349,8 @@ impl Daemon {
             let has_upstream_dc = controller.dc_name().map(|_| controller.is_led_by_foreign());
             // A DC whose scheduler is stuck recovers nothing, so it must look hung to the supervisor.
             if self.policy.is_alive(sys::clock::monotonic_ms()) {
-                self.heartbeat.beat(Some(Serving { has_upstream_dc }));
+                let restarts_corosync = !self.pacemaker.has_fencing();
+                self.heartbeat.beat(Some(Serving { has_upstream_dc, restarts_corosync }));
             }
             self.remote_links.flush();
             self.cib_server.links.flush();

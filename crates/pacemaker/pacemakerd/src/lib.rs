@@ -48,7 +48,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::store::cluster_files;
-use crate::supervisor::heartbeat::{self, Heartbeat};
+use crate::supervisor::heartbeat::{self, Beat, Heartbeat};
 use crate::supervisor::recent_failures::RecentFailures;
 
 /// Exit status that asks a service manager not to start us again.
@@ -65,6 +65,7 @@ const COROSYNC_POLL: Duration = Duration::from_millis(20);
 pub fn run_controller(verbose: bool) -> i32 {
     // Process lists would otherwise show the name of the program's file.
     let _ = rustix::thread::set_name(c"pacemaker-contr");
+    let earlier = Beat::read(std::path::Path::new(heartbeat::FILE));
     let started = signals::Signals::new().map_err(std::io::Error::from).and_then(|signals| {
         let heartbeat = Heartbeat::start(std::path::Path::new(heartbeat::FILE))?;
         Ok((Rc::new(signals), Rc::new(heartbeat)))
@@ -76,17 +77,23 @@ pub fn run_controller(verbose: bool) -> i32 {
             return EXIT_FATAL;
         }
     };
-    let status = connect_and_serve(verbose, &signals, &heartbeat);
+    let status = connect_and_serve(verbose, &signals, &heartbeat, earlier);
     if status != daemon::EXIT_FAULT {
         heartbeat.end(status);
     }
     status
 }
 
-fn connect_and_serve(verbose: bool, signals: &Rc<signals::Signals>, heartbeat: &Rc<Heartbeat>) -> i32 {
+fn connect_and_serve(
+    verbose: bool,
+    signals: &Rc<signals::Signals>,
+    heartbeat: &Rc<Heartbeat>,
+    mut earlier: Option<Beat>,
+) -> i32 {
     let mut start = std::time::Instant::now();
     let mut corosync_losses = RecentFailures::default();
     loop {
+        let owes_restart = earlier.take().is_some_and(|beat| beat.owes_corosync_restart());
         match daemon::Daemon::connect(verbose, signals.clone(), heartbeat.clone()) {
             Ok(daemon) => match daemon.run(&mut corosync_losses) {
                 // The saved state is restored, as after a crash of this daemon.
@@ -99,6 +106,10 @@ fn connect_and_serve(verbose: bool, signals: &Rc<signals::Signals>, heartbeat: &
                 }
             },
             Err(daemon::StartError::Corosync(error)) if start.elapsed() < COROSYNC_WAIT => {
+                // Both daemons have crashed. Without fencing, the other nodes would soon start this node's resources.
+                if owes_restart {
+                    reconnect::start_corosync();
+                }
                 if verbose {
                     sys::errln!("pacemakerd: waiting for corosync: {error}");
                 }

@@ -46,7 +46,7 @@ impl Reconnect {
 }
 
 /// A service manager starts Corosync along with this daemon, which does not exit here.
-fn start_corosync() {
+pub(crate) fn start_corosync() {
     let spawn = Spawn { output: Output::Discard, ..sys::service::systemctl(&["start", "corosync"]) };
     // Without a service manager, Corosync must return by itself.
     let _ = spawn.launch();

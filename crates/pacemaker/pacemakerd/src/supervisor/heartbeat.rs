@@ -20,13 +20,16 @@ pub const INTERVAL: Duration = Duration::from_secs(2);
 /// The shortest time between two writes that differ only in their time, in ms.
 const WRITE_INTERVAL_MS: u64 = 1_000;
 /// Each write is padded to this size.
-const SIZE_BYTES: usize = 256;
+const SIZE_BYTES: usize = 512;
 
 /// What a daemon that is connected to Corosync reports.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Serving {
     /// `None` while it knows of no DC.
     pub has_upstream_dc: Option<bool>,
+    /// Fencing is disabled. Relevo 0.3 does not write this field.
+    #[serde(default)]
+    pub restarts_corosync: bool,
 }
 
 /// The content of the file. Times are in ms of the monotonic clock.
@@ -55,6 +58,11 @@ impl Beat {
     /// Whether a restarted daemon would find the node's state.
     pub fn has_saved_state(&self) -> bool {
         self.served_ms.is_some()
+    }
+
+    /// Whether this daemon has crashed, and would have started Corosync again.
+    pub fn owes_corosync_restart(&self) -> bool {
+        self.exit.is_none() && self.serving.is_some_and(|serving| serving.restarts_corosync)
     }
 
     pub fn read(file: &Path) -> Option<Beat> {
@@ -203,7 +211,7 @@ mod tests {
         let path = directory.join("controld");
         let first = Heartbeat::start(&path).unwrap();
         assert!(!first.was_serving_recently());
-        first.beat(Some(Serving { has_upstream_dc: None }));
+        first.beat(Some(Serving::default()));
         first.end(102);
         assert_eq!(Beat::read(&path).unwrap().exit, Some(102));
         drop(first);
@@ -224,7 +232,7 @@ mod tests {
     fn an_incomplete_state_is_not_trusted() {
         let path = std::env::temp_dir().join(format!("relevo-incomplete-{}", std::process::id()));
         let heartbeat = Heartbeat::start(&path).unwrap();
-        let serving = Some(Serving { has_upstream_dc: None });
+        let serving = Some(Serving::default());
         let is_trusted = || Beat::read(&path).unwrap().served_ms.is_some();
         heartbeat.beat(serving);
 
