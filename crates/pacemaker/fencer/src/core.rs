@@ -99,6 +99,8 @@ pub enum Output {
     Run(Run),
     /// Kill an agent and its child processes.
     Kill(u64),
+    /// Send `SIGINT` to them, which lets the agent log out of its device.
+    Interrupt(u64),
     /// Send to one node's fencer, or to all including this one.
     Send {
         to: Option<String>,

@@ -117,6 +117,8 @@ pub enum Purpose {
 pub struct Attempt {
     /// The running agent; `None` between attempts.
     pub run: Option<u64>,
+    /// The agent has been asked to make way for a fencing, so its result does not count.
+    pub is_interrupted: bool,
     tries: u32,
     started_ms: u64,
     action: String,
@@ -283,8 +285,14 @@ impl Fencer {
                     );
                     self.outputs.push_back(Output::Log(Level::Notice, text));
                 }
-                command.attempt =
-                    Some(Attempt { run: None, tries: 0, started_ms: now.ms, action: real, input });
+                command.attempt = Some(Attempt {
+                    run: None,
+                    is_interrupted: false,
+                    tries: 0,
+                    started_ms: now.ms,
+                    action: real,
+                    input,
+                });
                 self.try_agent(now, key);
             }
             Err(crate::device::UnsafeParameter(name)) => {
@@ -362,7 +370,7 @@ impl Fencer {
         }
     }
 
-    fn command_of(&self, run: u64) -> Option<u64> {
+    pub(crate) fn command_of(&self, run: u64) -> Option<u64> {
         let runs =
             |command: &Command| command.attempt.as_ref().is_some_and(|attempt| attempt.run == Some(run));
         self.commands.iter().find(|(_, command)| runs(command)).map(|(key, _)| *key)
@@ -371,7 +379,7 @@ impl Fencer {
     /// Handles an agent timeout. Any later result from the agent is ignored.
     pub(crate) fn agent_expired(&mut self, now: Now, run: u64) {
         self.outputs.push_back(Output::Kill(run));
-        if self.metadata_answered(now, run, None) {
+        if self.metadata_answered(now, run, None) || self.end_interruption(now, run) {
             return;
         }
         let Some(key) = self.command_of(run) else { return };
@@ -393,6 +401,10 @@ impl Fencer {
             return;
         }
         self.timers.clear(&Timer::Agent(run));
+        if self.end_interruption(now, run) {
+            return;
+        }
+
         let Some(key) = self.command_of(run) else { return };
         let pid = ended.pid;
         let outcome = ended.outcome();

@@ -10,6 +10,8 @@ use crate::timer::Timer;
 const EXECUTOR: &str = "pacemaker-execd";
 /// How long before its timeout a displaced monitor is answered, in ms. The executor has rounded that timeout up to seconds.
 const SKIP_MARGIN_MS: u64 = 1_500;
+/// How long an interrupted agent has to log out before it is killed, in ms. Some devices permit only one session.
+const LOGOUT_MS: u64 = 1_000;
 
 impl Command {
     /// Whether a fencing or an unfencing waits for this action.
@@ -34,9 +36,11 @@ impl Fencer {
             }
 
             let test = self.active_on(id).find(|(_, command)| !command.is_urgent()).map(|(key, _)| key);
-            match test {
-                Some(test) if is_urgent => self.preempt(id, test),
-                _ => return self.excuse_waiting_monitors(now, id),
+            if let Some(test) = test.filter(|_| is_urgent) {
+                self.preempt(now, id, test);
+            }
+            if !self.has_free_slot(id) {
+                return self.excuse_waiting_monitors(now, id);
             }
         }
     }
@@ -74,16 +78,41 @@ impl Fencer {
         }
     }
 
-    /// Returns a running action to the queue.
-    fn preempt(&mut self, id: &str, key: u64) {
-        self.end_attempt(key);
-        if let Some(device) = self.devices.get_mut(id) {
-            device.queue.push_front(key);
-        }
+    /// Makes an action give up its slot: at once between two attempts, and otherwise when its agent has ended.
+    fn preempt(&mut self, now: Now, id: &str, key: u64) {
+        let attempt = self.commands.get_mut(&key).and_then(|command| command.attempt.as_mut());
+        let Some(attempt) = attempt.filter(|attempt| !attempt.is_interrupted) else { return };
+        let Some(run) = attempt.run else { return self.requeue(id, key) };
+
+        attempt.is_interrupted = true;
+        self.timers.set(Timer::Agent(run), now.ms + LOGOUT_MS);
+        self.outputs.push_back(Output::Interrupt(run));
         self.log(
             Level::Info,
             format!("Interrupting a test of {id}, because the device is needed for fencing"),
         );
+    }
+
+    /// Call when an agent has ended or is killed. If it was interrupted, frees its slot and returns true.
+    pub(crate) fn end_interruption(&mut self, now: Now, run: u64) -> bool {
+        let Some(key) = self.command_of(run) else { return false };
+        let is_interrupted =
+            |command: &&Command| command.attempt.as_ref().is_some_and(|it| it.is_interrupted);
+        let device =
+            self.commands.get(&key).filter(is_interrupted).and_then(|command| command.device.clone());
+        let Some(id) = device.filter(|id| self.devices.contains_key(id)) else { return false };
+
+        self.requeue(&id, key);
+        self.advance(now, &id);
+        true
+    }
+
+    fn requeue(&mut self, id: &str, key: u64) {
+        self.timers.clear(&Timer::Start(key));
+        if let Some((command, device)) = self.commands.get_mut(&key).zip(self.devices.get_mut(id)) {
+            command.attempt = None;
+            device.queue.push_front(key);
+        }
     }
 
     /// The timeout of a resource operation runs while it waits, and a busy device must not be recorded as failed.

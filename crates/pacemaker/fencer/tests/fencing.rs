@@ -203,10 +203,26 @@ fn a_due_fencing_waits_for_no_monitor_and_keeps_the_action_limit() {
         let mut c = fence_during_start(&[HOSTS[0], parameter], 0, 100);
         c.run(takes_ms);
         assert_eq!(c.heard(NodeId(1), "n2"), [true], "{parameter:?}");
-        assert_eq!(c.killed > 0, is_interrupted, "{parameter:?}");
 
         c.run(60_000);
-        assert_eq!((start_results(&c), runs(&c, "monitor")), (vec![true], 1), "{parameter:?}");
+        assert_eq!(
+            (start_results(&c), runs(&c, "monitor")),
+            (vec![true], 1 + usize::from(is_interrupted)),
+            "{parameter:?}"
+        );
+    }
+}
+
+#[test]
+fn an_interrupted_monitor_has_a_second_to_log_out() {
+    for (logout_ms, slot_free_ms, killed) in [(400, 3_400, 0), (60_000, 4_000, 1)] {
+        let mut c = fence_during_start(&[HOSTS[0], ("pcmk_delay_base", "3s")], 0, 100);
+        c.logout_ms = logout_ms;
+        c.run(slot_free_ms);
+        assert!(c.heard(NodeId(1), "n2").is_empty(), "{logout_ms}");
+
+        c.run(100);
+        assert_eq!((c.heard(NodeId(1), "n2"), c.killed), (vec![true], killed), "{logout_ms}");
     }
 }
 

@@ -112,6 +112,7 @@ pub enum Output {
     /// Run a fence agent; answer with [`Input::FenceAgentEnd`](crate::Input::FenceAgentEnd).
     RunFenceAgent(fencer::Run),
     KillFenceAgent(u64),
+    InterruptFenceAgent(u64),
     /// Check whether a watchdog daemon is running; answer with [`Input::Watchdog`](crate::Input::Watchdog).
     CheckWatchdog,
     /// Connect to a remote node; answer with [`Input::Link`](crate::Input::Link).

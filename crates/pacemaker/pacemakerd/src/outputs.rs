@@ -39,6 +39,7 @@ impl Daemon {
                 }
             }
             Output::KillFenceAgent(run) => self.fence_agents.kill(run),
+            Output::InterruptFenceAgent(run) => self.fence_agents.interrupt(run),
             Output::CheckWatchdog => self.handle_input(sbd::look()),
             Output::Dial { link, server, port } => {
                 self.remote_links.dial(link, &server, port, self.settings.remote_security())

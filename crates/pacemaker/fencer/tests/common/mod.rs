@@ -52,6 +52,8 @@ pub struct Cluster {
     play: Play,
     /// How long an agent takes to print its metadata.
     pub metadata_ms: u64,
+    /// How long an interrupted agent takes to exit.
+    pub logout_ms: u64,
     /// What agents print on both outputs.
     pub printed: String,
     /// Agents that ended: time, node, device, action, target, end.
@@ -84,6 +86,7 @@ impl Cluster {
             printed: String::new(),
             ended: Vec::new(),
             killed: 0,
+            logout_ms: 0,
         };
         cluster.members();
         cluster
@@ -235,6 +238,12 @@ impl Cluster {
             Output::Kill(run) => {
                 node.running.remove(&run);
                 self.killed += 1;
+            }
+            Output::Interrupt(run) => {
+                if let Some((at_ms, end, _)) = node.running.get_mut(&run) {
+                    *at_ms = now_ms + self.logout_ms;
+                    *end = Some(End::Signal(2));
+                }
             }
             // Serialize the message, so that anything invalid on the wire fails here too.
             Output::Send { to, message } => {

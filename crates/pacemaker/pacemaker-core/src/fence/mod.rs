@@ -166,6 +166,7 @@ impl Fences {
             None => return false,
             Some(Todo::Run(order)) => cx.output(Output::RunFenceAgent(order)),
             Some(Todo::Kill(run)) => cx.output(Output::KillFenceAgent(run)),
+            Some(Todo::Interrupt(run)) => cx.output(Output::InterruptFenceAgent(run)),
             Some(Todo::Send { to, text }) => cx.ask(Effect::SendToFencers { to, text }),
             Some(Todo::Log(level, text)) => cx.log.line(DAEMON, level, &text),
             Some(Todo::Concluded(conclusion)) => self.fencing_concluded(cx, &conclusion),

@@ -16,6 +16,7 @@ pub enum Todo {
     /// Run a fence agent, and report its result to `core`.
     Run(Run),
     Kill(u64),
+    Interrupt(u64),
     /// Send to the fencer group.
     Send {
         to: Option<String>,
@@ -64,6 +65,7 @@ impl FenceService {
             match output {
                 Output::Run(order) => return Some(Todo::Run(order)),
                 Output::Kill(run) => return Some(Todo::Kill(run)),
+                Output::Interrupt(run) => return Some(Todo::Interrupt(run)),
                 Output::Send { to, message } => return Some(Todo::Send { to, text: message.to_text() }),
                 Output::Answer { client, is_awaited, message } => {
                     if client.starts_with(&self.own_prefix) {

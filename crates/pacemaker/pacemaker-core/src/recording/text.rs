@@ -259,6 +259,7 @@ pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
             format!("run fence agent {} as {}: {}{}", order.agent, order.run, order.action, pairs(&input))
         }
         Output::KillFenceAgent(run) => format!("end fence agent {run}"),
+        Output::InterruptFenceAgent(run) => format!("interrupt fence agent {run}"),
         Output::Dial { link, server, port } => format!("open link {link} to {server} port {port}"),
         Output::SendRemote { link, text } if text.len() > ANSWER_BYTES_MAX => {
             format!("send a long message on link {link}")

@@ -155,9 +155,18 @@ impl Agents {
     }
 
     pub fn kill(&mut self, run: u64) {
+        self.signal(run, SIGKILL);
+    }
+
+    /// Most agents are Python programs, which run their exit handlers after `SIGINT`, but not after `SIGTERM`.
+    pub fn interrupt(&mut self, run: u64) {
+        self.signal(run, sys::signal::SIGINT);
+    }
+
+    fn signal(&mut self, run: u64, signal: i32) {
         self.commands.cancel(run);
         if let Some(entry) = self.running.get(&run) {
-            let _ = entry.child.signal_group(SIGKILL);
+            let _ = entry.child.signal_group(signal);
         }
     }
 }

@@ -206,6 +206,7 @@ impl Alone {
                         }
                     }
                     Todo::Kill(run) => self.agents.kill(run),
+                    Todo::Interrupt(run) => self.agents.interrupt(run),
                     Todo::Send { to, text } => self.group.send(to.as_deref(), text)?,
                     Todo::Log(level, text) => self.log(level, &text),
                     Todo::EndHost => self.log(Level::Error, "Not self-fencing this host in stand-alone mode"),

@@ -265,6 +265,8 @@ impl Cluster {
             }
             Output::RunFenceAgent(order) => self.run_fence_agent(id, order),
             Output::KillFenceAgent(run) => self.kill_fence_agent(id, run),
+            // The simulated agents ignore the signal.
+            Output::InterruptFenceAgent(_) => {}
             Output::CheckWatchdog => self.with_undrained(id, self.sbd_state()),
             Output::Dial { link, server, .. } => self.dial(id, life, link, &server),
             Output::SendRemote { link, text } => self.send_to_remote(life, link, Some(text)),
