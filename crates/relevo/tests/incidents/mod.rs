@@ -138,7 +138,9 @@ fn failures_of_nodes() {
     o.c.shorten_detection();
     o.c.lab.strip("strip-a", &format!("password={SECRET}")).unwrap();
     o.configure(&format!(
-        "pcs stonith create pdu fence_lab password={SECRET}; pcs constraint location pdu prefers nodo1.example.com; \
+        "pcs stonith create pdu fence_lab password={SECRET} \
+         pcmk_host_list=nodo1.example.com,nodo2.example.com,nodo3.example.com; \
+         pcs constraint location pdu prefers nodo1.example.com; \
          pcs property set stonith-enabled=true stonith-max-attempts=100"
     ));
     o.configure("pcs resource create db ocf:pacemaker:Dummy; pcs constraint location db prefers nodo3.example.com=1000");
