@@ -193,12 +193,13 @@ fn start_results(c: &Cluster) -> Vec<bool> {
 
 #[test]
 fn a_due_fencing_waits_for_no_monitor_and_keeps_the_action_limit() {
-    for (parameter, takes_ms, is_interrupted) in [
-        (("pcmk_action_limit", "1"), 100, true),
-        (("pcmk_action_limit", "2"), 100, false),
-        (("pcmk_delay_base", "3s"), 3_100, true),
-        (("pcmk_delay_base", "8s"), 8_100, false),
-        (("pcmk_host_check", "dynamic-list"), 200, true),
+    for (parameter, takes_ms, interruptions) in [
+        (("pcmk_action_limit", "1"), 100, 1),
+        (("pcmk_action_limit", "2"), 100, 0),
+        (("pcmk_delay_base", "3s"), 3_100, 1),
+        (("pcmk_delay_base", "8s"), 8_100, 0),
+        // Both the list of targets and the reboot need the device.
+        (("pcmk_host_check", "dynamic-list"), 200, 2),
     ] {
         let mut c = fence_during_start(&[HOSTS[0], parameter], 0, 100);
         c.run(takes_ms);
@@ -207,7 +208,7 @@ fn a_due_fencing_waits_for_no_monitor_and_keeps_the_action_limit() {
         c.run(60_000);
         assert_eq!(
             (start_results(&c), runs(&c, "monitor")),
-            (vec![true], 1 + usize::from(is_interrupted)),
+            (vec![true], 1 + interruptions),
             "{parameter:?}"
         );
     }
