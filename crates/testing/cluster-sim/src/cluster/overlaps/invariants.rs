@@ -203,6 +203,12 @@ impl Cluster {
         (is_known && self.is_in_maintenance(dc)).then(|| "begins in maintenance mode".to_string())
     }
 
+    /// If a node is no longer the DC, when its present ring was formed, in ms.
+    fn deposed_in_ring_of_ms(&self, id: NodeId) -> Option<u64> {
+        let is_dc = self.hosts.get(&id)?.pacemaker.as_ref()?.controller().is_dc();
+        self.ring.ring_since.get(&id).filter(|_| !is_dc).map(|since| since.0 / 1_000_000)
+    }
+
     /// Records the exit of an agent.
     pub(in crate::cluster) fn judge_end(&mut self, id: NodeId, operation: &Operation, rc: i32) {
         let (now, now_ms) = (self.ring.now, self.now_ms());
@@ -218,7 +224,10 @@ impl Cluster {
         };
         // An action that a lost DC began does not complete what its successor has announced.
         let dc = self.orderer(operation);
+        let merged_ms = dc.and_then(|dc| self.deposed_in_ring_of_ms(dc));
         let Some(judge) = &mut self.judge else { return };
+        // When two partitions merge, only the transition of one DC continues.
+        judge.announcements.retain(|_, it| dc != Some(it.dc) || merged_ms.is_none_or(|ms| ms < it.at_ms));
         judge.last.insert((id, resource.clone()), (task.clone(), now));
         if blocks && operation.interval_ms > 0 && rc != 0 {
             judge.blocked.entry(resource.clone()).or_insert((id, now_ms));
