@@ -418,7 +418,7 @@ fn a_start_that_outlives_pacemakerd_is_waited_for() {
 const SCRIPTED: &str = r#"#!/bin/sh
 name=$OCF_RESOURCE_INSTANCE
 [ $1 != notify ] || echo $OCF_RESKEY_CRM_meta_notify_type-$OCF_RESKEY_CRM_meta_notify_operation >>/run/told
-[ ! -e /run/rc.$name.$1 ] || exit $(cat /run/rc.$name.$1)
+! read status 2>/dev/null </run/rc.$name.$1 || exit $status
 case $1 in
 start | migrate_from) touch /run/on.$name ;;
 stop | migrate_to) rm -f /run/on.$name ;;
