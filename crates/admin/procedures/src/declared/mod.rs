@@ -4,7 +4,6 @@ mod attributes;
 mod effects;
 
 use std::collections::{HashMap, HashSet};
-use std::time::Instant;
 
 use attributes::Writer;
 use cib_model::nvset;
@@ -20,7 +19,6 @@ use xml::Document;
 use crate::maintenance::View;
 use admin::agent::Library;
 use admin::resource::{SelfValidationReport, State, fencing_left, self_validation};
-use admin::store::StoreError;
 use admin::validation::Finding;
 use admin::{Env, Error, Report, Reports, reports, verify};
 
@@ -345,18 +343,11 @@ fn require_planned_effects(cib: &Document, source: Source<'_>, plan: &Plan) -> R
 
 /// The timeout is no error here, because other actions may keep the cluster busy. The commit checks what is still active.
 fn await_stops(env: &mut Env<'_>, timeout_s: u64, signals: Option<&SignalFd>) -> Result<(), Error> {
-    let began = Instant::now();
-    loop {
-        let result = env.store.wait_idle(Some(1));
-        if signals.and_then(SignalFd::next_signal).is_some() {
-            return Err(Error::failed(ApplyReport::Interrupted));
-        }
-        match result {
-            Err(StoreError::Timeout) if began.elapsed().as_secs() < timeout_s => {}
-            Ok(()) | Err(StoreError::Timeout) => return Ok(()),
-            Err(error) => return Err(error.into()),
-        }
-    }
+    let require_no_signal = || match signals.and_then(SignalFd::next_signal) {
+        Some(_) => Err(Error::failed(ApplyReport::Interrupted)),
+        None => Ok(()),
+    };
+    crate::idle::wait(env, timeout_s, require_no_signal).map(drop)
 }
 
 /// What [`disable`] overwrites, by resource: the target role in its first set of meta attributes, or an empty text.

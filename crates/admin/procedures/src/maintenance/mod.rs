@@ -59,7 +59,7 @@ reports! {
              --allow-unpromotable {resource} if that score is normal"
         ),
         Unmonitored = Other("the next monitor is not yet due"),
-        Busy = Other("the cluster is still running actions"),
+        Busy { actions: String } = Other("{actions}"),
     }
 }
 

@@ -87,10 +87,7 @@ pub(super) fn probe_clones(env: &mut Env<'_>, view: &View, node: &str) -> Result
     if ids.is_empty() || view.outages().next().is_some() {
         return Ok(());
     }
-    match env.store.wait_idle(Some(CLONE_PROBES_S)) {
-        Ok(()) | Err(StoreError::Timeout) => Ok(()),
-        Err(error) => Err(error.into()),
-    }
+    crate::idle::wait(env, CLONE_PROBES_S, || Ok(())).map(drop)
 }
 
 /// The id of each single resource that is a system service, and the name of its unit.

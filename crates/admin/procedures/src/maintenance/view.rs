@@ -32,7 +32,9 @@ impl View {
     pub fn when_idle(env: &mut Env<'_>) -> Result<View, Error> {
         match env.store.wait_idle(Some(1)) {
             Ok(()) => View::load(env),
-            Err(StoreError::Timeout) => Err(Obstacle::Busy.into()),
+            Err(StoreError::Timeout) => {
+                Err(Obstacle::Busy { actions: crate::idle::activity(env.load()?) }.into())
+            }
             Err(error) => Err(error.into()),
         }
     }

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use admin::fencing::FencingReport;
+use admin::procedure::ProcedureReport;
 use admin::report::common::node_not_found;
 use admin::{Env, Error, Report, daemon_calls, reports};
 use base::FenceAction;
@@ -11,6 +12,8 @@ use scheduler::{ClusterState, Role, Settings};
 use simulate::what_if::{keeps_quorum, live_quorum, node_named};
 use status::protection::protection;
 use xml::Document;
+
+use crate::idle;
 
 /// How long the resources may take to start elsewhere, in seconds.
 const RECOVERY_S: u64 = 600;
@@ -140,7 +143,10 @@ pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
     };
     let fenced = fencing.map_err(|error| Error::failed(failed(error)))?;
     watch(env);
-    env.store.wait_idle(Some(RECOVERY_S))?;
+    if !idle::wait(env, RECOVERY_S, || Ok(()))? {
+        let reason = idle::activity(env.load()?);
+        return Err(Error::failed(ProcedureReport::TimedOut { timeout_s: RECOVERY_S, reason }));
+    }
     let settled = start.elapsed();
     watch(env);
     let left = left.ok_or_else(|| Error::failed(DrillReport::Survived { node: node.clone() }))?;
