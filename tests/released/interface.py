@@ -69,6 +69,10 @@ def options() -> Iterator[str]:
     for command in [*commands, "crm report"]:
         yield f"command {command}"
         text = shell(f"{command} {'-h' if command.startswith('corosync') else '--help'} 2>&1")
+        if command.startswith("relevo "):
+            listed = text.partition("\nSubcommands:\n")[2].partition("\n\n")[0]
+            for subcommand in set(re.findall(r"^  \[?([a-z]+(?: [a-z]+)?)", listed, re.MULTILINE)):
+                text += shell(f"{command} {subcommand} --help")
         for option in re.findall(r"(?<![\w-])(--[a-z][\w-]*\w|-[A-Za-z])(?![\w-])", text):
             yield f"option {command} {option}"
         # A letter must keep its meaning.

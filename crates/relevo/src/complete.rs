@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::process::{Command, Stdio};
 
-use pacemaker_client::{Cib, Place};
 use pcs::router::TOPICS;
 
 /// Maximum length of a description: one terminal line.
@@ -30,7 +29,11 @@ pub fn main(args: Vec<OsString>) -> i32 {
 
 fn possible(program: &str, before: &[&str], last: &str) -> Words {
     if let Some(command) = cli::find(program) {
-        return command.completions(before).into_iter().map(|(word, about)| (word, short(about))).collect();
+        return command
+            .completions(before, last)
+            .into_iter()
+            .map(|(word, about)| (word, short(&about)))
+            .collect();
     }
 
     let is_option = last.starts_with('-');
@@ -39,6 +42,7 @@ fn possible(program: &str, before: &[&str], last: &str) -> Words {
         ("pcs", _) => pcs_words(before),
         ("crm", _) => crm_words(before, last),
         ("help", []) => crate::own_commands().map(|(word, about)| (word.into(), about.into())).collect(),
+        ("lab", []) => lab::commands().map(|(word, about)| (word.into(), about.into())).collect(),
         ("relevo", []) => own_words().map(|(word, about)| (word.to_owned(), about.to_owned())).collect(),
         ("relevo", [program, rest @ ..]) => possible(program, rest, last),
         _ => options(program, &usage(program)),
@@ -100,23 +104,14 @@ fn pcs_options(before: &[&str]) -> Words {
 fn named_by_synopsis(before: &[&str]) -> Words {
     let Some(command) = pcs_command(before) else { return Words::new() };
     let asks_for = |what: &str| command.synopsis.contains(what);
-    let mut kinds: Vec<&str> = Vec::new();
+    let mut words = Words::new();
     if asks_for("<resource") || asks_for("<stonith id") {
-        kinds.extend(["primitive", "group", "clone", "bundle"]);
+        words.extend(cli::configured_resources(|_| true));
     }
-    if asks_for("<node") || asks_for("[<node") {
-        kinds.push("node");
+    if asks_for("<node") {
+        words.extend(cli::configured_nodes());
     }
-    let cib = (!kinds.is_empty())
-        .then(|| Place::chosen(None).and_then(|place| Cib::open("relevo", &place)?.query(None, 0)).ok());
-    let Some(cib) = cib.flatten() else { return Words::new() };
-    let configuration = cib.root_element().path(&["configuration"]);
-    let all = configuration.into_iter().flat_map(|element| element.descendants());
-    let named = all.filter(|element| kinds.contains(&element.name())).filter_map(|element| {
-        let name = if element.name() == "node" { "uname" } else { "id" };
-        Some((element.attr(name)?.to_owned(), element.attr("type").unwrap_or(element.name()).to_owned()))
-    });
-    named.collect()
+    words
 }
 
 fn crm_words(before: &[&str], last: &str) -> Words {

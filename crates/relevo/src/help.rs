@@ -17,8 +17,6 @@ Getting started (docs/getting-started.md, installed in /usr/share/doc/relevo):
   5. Be notified:             relevo notify add chat URL
 ";
 
-const PROGRAMS_PER_LINE: usize = 4;
-
 /// The user-facing subcommands, with their descriptions.
 pub fn own_commands() -> impl Iterator<Item = (&'static str, &'static str)> {
     cli::commands().map(|command| (command.name, command.about)).chain(OTHER_COMMANDS)
@@ -26,10 +24,11 @@ pub fn own_commands() -> impl Iterator<Item = (&'static str, &'static str)> {
 
 pub fn main(words: Vec<OsString>) -> i32 {
     let name = words.first().map_or("help".into(), |word| word.to_string_lossy());
+    let arguments = words.iter().skip(1).cloned().chain(["--help".into()]).collect();
     match (cli::find(&name), &*name) {
-        (Some(command), _) => sys::out!("{}", command.help()),
+        (Some(command), _) => return cli::run(command, arguments, Vec::new()),
         (None, "help" | "--help" | "-h") => sys::out!("{}", usage()),
-        (None, "lab") => return lab::main(vec!["--help".into()]),
+        (None, "lab") => return lab::main(arguments),
         (None, _) => {
             sys::errln!("relevo help: '{name}' is not one of Relevo's own commands (relevo help lists them)");
             return crate::USAGE.into();
@@ -46,8 +45,8 @@ pub fn usage() -> String {
     text.push_str(&group("Learn", OTHER_COMMANDS.into_iter()));
 
     let names: Vec<&str> = crate::names().collect();
-    let programs: Vec<String> = names.chunks(PROGRAMS_PER_LINE).map(|line| line.join(" ")).collect();
-    format!("{text}\nPrograms, which also run through a link with their name:\n  {}\n", programs.join("\n  "))
+    let programs = pcs::router::wrap(&names.join(" "), 2, 2);
+    format!("{text}\nPrograms, which also run through a link with their name:\n{programs}")
 }
 
 fn group(task: &str, commands: impl Iterator<Item = (&'static str, &'static str)>) -> String {

@@ -100,7 +100,11 @@ fn run() -> u8 {
                 return delivered(&word, status(entry(rest)));
             }
             None => {
-                let near = base::nearest(&word, names().chain(own_commands().map(|(word, _)| word)));
+                let near = match word.as_str() {
+                    // The nearest name would do the opposite.
+                    "undrain" => Some("drain NODE --undo"),
+                    _ => base::nearest(&word, names().chain(own_commands().map(|(word, _)| word))),
+                };
                 let hint = near
                     .map_or("relevo --help lists them".to_string(), |near| format!("did you mean '{near}'?"));
                 sys::errln!("relevo: unknown program '{word}'; {hint}");

@@ -102,3 +102,32 @@ fn zsh() {
         assert!(text.contains(&format!("\nGOT {begun} {word}")), "{line}: {text:?}");
     }
 }
+
+#[test]
+fn own_commands_offer_nodes_and_services() {
+    let cib = tempfile::NamedTempFile::new().unwrap();
+    let text = r#"<cib validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0"><configuration>
+        <crm_config/><nodes><node id="1" uname="web1"/></nodes>
+        <resources><primitive id="db" class="ocf" provider="pacemaker" type="Dummy"/></resources>
+        <constraints/></configuration><status/></cib>"#;
+    std::fs::write(&cib, text).unwrap();
+
+    for (line, expected) in [
+        ("drain ", "web1"),
+        ("drain --timeout 5 ", "web1"),
+        ("drain web1 --allow-stop ", "db"),
+        ("why ", "db"),
+        ("events db ", "db web1"),
+        ("vip move vip ", "web1"),
+        ("vip import ", ""),
+        ("incidents l", "last list"),
+        ("warnings ", "list silence unsilence"),
+        ("warnings unsilence -", "--all --help"),
+    ] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_relevo"));
+        command.args(["complete", "relevo"]).args(line.split(' ')).env("CIB_file", cib.path());
+        let output = String::from_utf8(command.output().unwrap().stdout).unwrap();
+        let words: Vec<&str> = output.lines().filter_map(|line| line.split('\t').next()).collect();
+        assert_eq!(words.join(" "), expected, "{line}");
+    }
+}

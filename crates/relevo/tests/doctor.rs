@@ -128,7 +128,10 @@ fn a_wrong_option_is_named_in_one_line() {
     let told = ended.map(|it| (it.status.code(), String::from_utf8_lossy(&it.stderr).into_owned())).ok();
     assert_eq!(
         told,
-        Some((Some(64), "relevo doctor: unknown option '--jsn' (relevo doctor --help)\n".into()))
+        Some((
+            Some(64),
+            "relevo doctor: unknown option '--jsn'; did you mean '--json'? (relevo doctor --help)\n".into()
+        ))
     );
 }
 

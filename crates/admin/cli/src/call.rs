@@ -19,7 +19,8 @@ impl<T: Display> From<T> for UsageError {
 }
 
 pub(crate) enum Parsed {
-    Help,
+    /// With the words that precede `--help`.
+    Help(Vec<String>),
     Run(&'static Form, Call),
 }
 
@@ -115,9 +116,9 @@ pub(crate) fn parse(command: &Command, arguments: Vec<OsString>) -> Result<Parse
     let mut words = Vec::new();
 
     for argument in Parser::new(&table, syntax, arguments) {
-        match argument? {
+        match argument.map_err(|error| with_suggestion(&error, &options))? {
             Argument::Word(word) => words.push(text(word)?),
-            Argument::Option(entry, _) if entry.long == HELP.long => return Ok(Parsed::Help),
+            Argument::Option(entry, _) if entry.long == HELP.long => return Ok(Parsed::Help(words)),
             Argument::Option(entry, value) => {
                 if let Some(option) = options.iter().find(|option| option.long == entry.long) {
                     call.give(*option, text(value.unwrap_or_default())?)?;
@@ -136,8 +137,25 @@ pub(crate) fn parse(command: &Command, arguments: Vec<OsString>) -> Result<Parse
     Ok(Parsed::Run(form, call))
 }
 
-/// Names the forms that begin with the first word, or else all forms.
+fn with_suggestion(error: &getopt::Error, options: &[Opt]) -> String {
+    if let getopt::Error::Unknown(Spelling::Long(typed)) = error
+        && let Some(near) = base::nearest(typed, options.iter().map(|option| option.long))
+    {
+        return format!("{error}; did you mean '--{near}'?");
+    }
+    error.to_string()
+}
+
+/// Corrects a misspelt keyword, or names the forms that begin with the first word, or else all forms.
 fn expected(command: &Command, words: &[String]) -> String {
+    for (index, word) in words.iter().enumerate() {
+        let forms = command.forms_after(&words[..index]);
+        let keywords = forms.iter().filter_map(|form| form.keywords().get(index).copied());
+        if let Some(near) = base::nearest(word, keywords).filter(|near| near != word) {
+            return format!("unknown subcommand '{word}'; did you mean '{near}'?");
+        }
+    }
+
     let begins_alike = |form: &&Form| form.keywords().first().copied() == words.first().map(String::as_str);
     let mut forms: Vec<&Form> = command.public_forms().filter(begins_alike).collect();
     if forms.is_empty() {
@@ -158,7 +176,7 @@ pub(crate) fn of_line(line: &str) -> Result<Call, UsageError> {
     let command = words.next().and_then(crate::find).expect("a command");
     match parse(command, words.map(OsString::from).collect())? {
         Parsed::Run(_, call) => Ok(call),
-        Parsed::Help => Err("help".into()),
+        Parsed::Help(_) => Err("help".into()),
     }
 }
 
@@ -189,7 +207,8 @@ mod tests {
             ("warnings silence a --all", "--all does not apply to 'silence KEY…'"),
             ("why a b", "expected '[RESOURCE]'"),
             ("doctor now", "expected no arguments"),
-            ("events --sicne", "unknown option '--sicne'"),
+            ("events --sicne", "unknown option '--sicne'; did you mean '--since'?"),
+            ("notify add mial root", "unknown subcommand 'mial'; did you mean 'mail'?"),
         ] {
             assert_eq!(of_line(line).unwrap_err().0, problem);
         }
@@ -204,14 +223,5 @@ mod tests {
                 assert_eq!(alike.count(), 1, "{} --{}", command.name, option.long);
             }
         }
-    }
-
-    #[test]
-    fn completions_follow_the_keywords() {
-        let words = |before: &[&str]| -> Vec<String> {
-            crate::warnings::COMMAND.completions(before).into_iter().map(|(word, _)| word).collect()
-        };
-        assert_eq!(words(&[])[..3], ["list", "silence", "unsilence"]);
-        assert_eq!(words(&["unsilence"]), ["--all", "--help"]);
     }
 }

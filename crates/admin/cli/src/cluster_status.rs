@@ -15,7 +15,7 @@ const CHECK: Opt = Opt::flag("check", "Print the health in one line, and exit as
 pub(crate) const COMMAND: Command = Command {
     name: "status",
     about: "Show the cluster status",
-    forms: &[Form { usage: "", about: Some(""), options: &[CHECK, JSON], run }],
+    forms: &[Form { usage: "", about: Some(""), examples: &["--check"], options: &[CHECK, JSON], run }],
     notes: || NOTES.into(),
 };
 

@@ -37,7 +37,13 @@ const TIMEOUT: Opt = Opt::single(
 pub(crate) const EXPORT: Command = Command {
     name: "export",
     about: "Print the configuration as a file for version control",
-    forms: &[Form { usage: "", about: Some(""), options: &[SECRETS], run: start_export }],
+    forms: &[Form {
+        usage: "",
+        about: Some(""),
+        examples: &["--secrets /root/secrets > cluster.crm"],
+        options: &[SECRETS],
+        run: start_export,
+    }],
     notes: || {
         "The output is in the language of 'crm configure'; 'relevo apply' reads it. It omits standby,\n\
          maintenance mode, target roles, move constraints and values written by agents.\n\
@@ -52,6 +58,7 @@ pub(crate) const APPLY: Command = Command {
     forms: &[Form {
         usage: "FILE",
         about: Some(""),
+        examples: &["cluster.crm --check"],
         options: &[CHECK, PRUNE, YES, FORCE, TIMEOUT, JSON],
         run: start_apply,
     }],

@@ -1,4 +1,4 @@
-//! The definition of a command, and the help and completions that follow from it.
+//! The definition of a command.
 
 use crate::{Call, Exit};
 
@@ -7,7 +7,7 @@ pub struct Command {
     pub name: &'static str,
     pub about: &'static str,
     pub(crate) forms: &'static [Form],
-    /// The paragraphs at the end of the help.
+    /// The paragraphs in the help of all its forms.
     pub(crate) notes: fn() -> String,
 }
 
@@ -16,8 +16,10 @@ pub struct Command {
 pub(crate) struct Form {
     /// Keywords in lower case, then operands in upper case. `[X]` is optional, and `X…` may be repeated.
     pub usage: &'static str,
-    /// `None` hides a form that only the daemon calls.
+    /// One line, which paragraphs may follow. `None` hides a form that only the daemon calls.
     pub about: Option<&'static str>,
+    /// The arguments after the name of the command.
+    pub examples: &'static [&'static str],
     pub options: &'static [Opt],
     pub run: fn(&Call) -> Exit,
 }
@@ -30,7 +32,7 @@ pub(crate) struct Opt {
     pub value: Option<&'static str>,
     /// A second value is refused, because ignoring one would change the cluster in a way that was not asked for.
     pub is_single: bool,
-    about: &'static str,
+    pub about: &'static str,
 }
 
 pub(crate) const JSON: Opt = Opt::flag("json", "Print JSON; docs/reference/json.md describes the fields");
@@ -61,10 +63,6 @@ impl Opt {
         let value = self.value.map_or(getopt::Value::None, getopt::Value::Required);
         getopt::Opt { long: self.long, short: self.short, value, about: self.about }
     }
-
-    fn synopsis(&self) -> String {
-        self.entry().synopsis(' ')
-    }
 }
 
 /// The keyword that a word of a usage stands for, unless it is an operand.
@@ -74,6 +72,11 @@ fn keyword(word: &str) -> Option<&str> {
 }
 
 impl Form {
+    /// The first line of the description.
+    pub fn summary(&self) -> &'static str {
+        self.about.and_then(|about| about.lines().next()).unwrap_or_default()
+    }
+
     pub fn keywords(&self) -> Vec<&'static str> {
         self.usage.split_whitespace().map_while(keyword).collect()
     }
@@ -125,53 +128,14 @@ impl Command {
         self.forms.iter().filter(|form| form.about.is_some())
     }
 
-    pub fn help(&self) -> String {
-        let mut forms = Vec::new();
-        for form in self.public_forms() {
-            let options = if form.options.is_empty() { "" } else { "[OPTIONS]" };
-            let mut words = vec!["relevo", self.name, form.usage, options];
-            words.retain(|word| !word.is_empty());
-            forms.push((words.join(" "), form.about.unwrap_or_default()));
+    /// The public forms whose keywords agree with the words so far. A keyword is never taken for an operand.
+    pub(crate) fn forms_after(&self, words: &[String]) -> Vec<&'static Form> {
+        let agrees = |form: &&Form| form.keywords().iter().zip(words).all(|(keyword, word)| keyword == word);
+        let mut forms: Vec<&Form> = self.public_forms().filter(agrees).collect();
+
+        if !words.is_empty() && forms.iter().any(|form| !form.keywords().is_empty()) {
+            forms.retain(|form| !form.keywords().is_empty());
         }
-
-        let options = options_of(self.public_forms());
-        let options: Vec<_> = options.iter().map(|option| (option.synopsis(), option.about)).collect();
-
-        format!(
-            "relevo {} - {}\n\nUsage:\n{}\nOptions:\n{}\n{}\n",
-            self.name,
-            self.about,
-            columns(&forms),
-            columns(&options),
-            (self.notes)().trim_end()
-        )
+        forms
     }
-
-    /// The keywords and options that may follow `before`, with their descriptions.
-    pub fn completions(&self, before: &[&str]) -> Vec<(String, &'static str)> {
-        let words: Vec<&str> = before.iter().copied().take_while(|word| !word.starts_with('-')).collect();
-        let fits = |form: &&Form| form.keywords().iter().zip(&words).all(|(keyword, word)| keyword == word);
-        let forms: Vec<&Form> = self.public_forms().filter(fits).collect();
-
-        let mut candidates = Vec::new();
-        for form in &forms {
-            if let Some(next) = form.keywords().get(before.len()) {
-                candidates.push((next.to_string(), form.about.unwrap_or_default()));
-            }
-        }
-        for option in options_of(forms) {
-            candidates.push((format!("--{}", option.long), option.about));
-        }
-        candidates
-    }
-}
-
-fn columns(rows: &[(String, &str)]) -> String {
-    let width = rows.iter().map(|(left, _)| left.chars().count()).max().unwrap_or(0);
-    let mut text = String::new();
-    for (left, right) in rows {
-        text += format!("  {left:width$}   {right}").trim_end();
-        text.push('\n');
-    }
-    text
 }

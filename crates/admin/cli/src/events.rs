@@ -26,6 +26,7 @@ pub(crate) const COMMAND: Command = Command {
     forms: &[Form {
         usage: "[WORD…]",
         about: Some("Show the entries that contain these words"),
+        examples: &["--since 1h", "vip --failures", "--summary --since 7d"],
         options: &[SINCE, FAILURES, FOLLOW, SUMMARY, JSON],
         run,
     }],
@@ -35,12 +36,8 @@ pub(crate) const COMMAND: Command = Command {
 const NOTES: &str = "\
 With --summary, the words select resources.
 
-Every node keeps the same log. A node that rejoins receives the entries that it missed.
-For the same events grouped by their cause: relevo incidents
-
-Examples: relevo events --since 1h
-          relevo events vip
-          relevo events --summary --since 7d";
+A node that rejoins receives the entries that it missed. For the same events grouped by their
+cause: relevo incidents";
 
 /// How often `--follow` checks for new entries.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -22,10 +22,17 @@ pub(crate) const COMMAND: Command = Command {
         Form {
             usage: "[list]",
             about: Some("List the incidents, oldest first"),
+            examples: &["--since 7d"],
             options: &[OPEN, SINCE, JSON],
             run,
         },
-        Form { usage: "ID|last", about: Some("Show one as a report"), options: &[OPEN, SINCE, JSON], run },
+        Form {
+            usage: "ID|last",
+            about: Some("Show one as a report"),
+            examples: &["last"],
+            options: &[OPEN, SINCE, JSON],
+            run,
+        },
     ],
     notes: || NOTES.into(),
 };

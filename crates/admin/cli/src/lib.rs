@@ -2,10 +2,12 @@
 
 mod call;
 mod cluster_status;
+mod completion;
 mod declared;
 mod definition;
 mod doctor;
 mod events;
+mod help;
 mod incidents;
 mod maintenance;
 mod metrics_token;
@@ -23,6 +25,7 @@ use std::ffi::OsString;
 use base::ExitCode;
 
 use call::{Call, Parsed, UsageError};
+pub use completion::{configured_nodes, configured_resources};
 pub use definition::Command;
 
 /// The commands of each task, in the order of `relevo help`.
@@ -46,9 +49,14 @@ pub fn find(name: &str) -> Option<&'static Command> {
 
 /// Runs a command and returns its exit status. `programs` are the names under which a cluster node has this program.
 pub fn run(command: &Command, arguments: Vec<OsString>, programs: Vec<&'static str>) -> i32 {
+    // The help of a subcommand has its options.
+    let is_keyword = |word: &&str| command.public_forms().any(|form| form.keywords().contains(word));
+    let keywords = arguments.iter().map_while(|word| word.to_str().filter(is_keyword));
+    let topic = [command.name].into_iter().chain(keywords).collect::<Vec<_>>().join(" ");
+
     let exit = call::parse(command, arguments).and_then(|parsed| match parsed {
-        Parsed::Help => {
-            sys::out!("{}", command.help());
+        Parsed::Help(words) => {
+            sys::out!("{}", command.help(&words));
             Ok(ExitCode::OK)
         }
         Parsed::Run(form, mut call) => {
@@ -66,7 +74,7 @@ pub fn run(command: &Command, arguments: Vec<OsString>, programs: Vec<&'static s
     match exit {
         Ok(status) => status.0,
         Err(UsageError(problem)) => {
-            sys::errln!("relevo {0}: {problem} (relevo {0} --help)", command.name);
+            sys::errln!("relevo {}: {problem} (relevo {topic} --help)", command.name);
             ExitCode::USAGE.0
         }
     }

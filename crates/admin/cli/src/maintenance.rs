@@ -38,6 +38,7 @@ pub(crate) const DRAIN: Command = Command {
     forms: &[Form {
         usage: "NODE",
         about: Some(""),
+        examples: &["web1", "web1 --undo"],
         options: &[UNDO, DRY_RUN, ALLOW_STOP, DRAIN_TIMEOUT],
         run: drain,
     }],
@@ -56,6 +57,7 @@ pub(crate) const ROLLING: Command = Command {
         Form {
             usage: "",
             about: Some("Begin a run"),
+            examples: &["--run 'apt-get -y upgrade' --reboot"],
             options: &[
                 RUN,
                 REBOOT,
@@ -73,12 +75,14 @@ pub(crate) const ROLLING: Command = Command {
         Form {
             usage: "status",
             about: Some("Show the progress of an unfinished run"),
+            examples: &["status"],
             options: &[JSON],
             run: status,
         },
         Form {
             usage: "resume",
-            about: Some("Continue it; repeat its --reboot or --restart, and repeat or correct its --run"),
+            about: Some("Continue a run; repeat its --reboot or --restart, and repeat or correct its --run"),
+            examples: &["resume --run 'apt-get -y upgrade' --reboot"],
             options: &[
                 RUN,
                 REBOOT,
@@ -95,12 +99,19 @@ pub(crate) const ROLLING: Command = Command {
         },
         Form {
             usage: "abandon",
-            about: Some("Forget it, and leave the nodes as they are"),
+            about: Some("Forget a run, and leave the nodes as they are"),
+            examples: &["abandon"],
             options: &[],
             run: abandon,
         },
-        Form { usage: "after-boot ID", about: None, options: &[TIMEOUT, SETTLE], run: after_boot },
-        Form { usage: "answer QUESTION", about: None, options: &[], run: answer },
+        Form {
+            usage: "after-boot ID",
+            about: None,
+            examples: &[],
+            options: &[TIMEOUT, SETTLE],
+            run: after_boot,
+        },
+        Form { usage: "answer QUESTION", about: None, examples: &[], options: &[], run: answer },
     ],
     notes: || {
         "Drains each node, runs the command, returns the node to service, and waits until the cluster is\n\

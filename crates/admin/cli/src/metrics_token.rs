@@ -10,6 +10,7 @@ pub(crate) const COMMAND: Command = Command {
     forms: &[Form {
         usage: "",
         about: Some(""),
+        examples: &["> relevo.token"],
         options: &[],
         run: |_| Ok(ExitCode(pcsd::metrics_token_main())),
     }],

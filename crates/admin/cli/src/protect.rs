@@ -29,6 +29,7 @@ pub(crate) const COMMAND: Command = Command {
     forms: &[Form {
         usage: "",
         about: Some(""),
+        examples: &["--dry-run", "--witness backup1", "--test web2"],
         options: &[WITNESS, DISK, WATCHDOG, TEST, DRY_RUN, YES, JSON],
         run: start,
     }],

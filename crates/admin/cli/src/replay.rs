@@ -10,6 +10,7 @@ pub(crate) const COMMAND: Command = Command {
     forms: &[Form {
         usage: "FILE",
         about: Some("Show the recording, and check that this version behaves the same"),
+        examples: &["/var/log/pacemaker/recording"],
         options: &[],
         run: |call| Ok(ExitCode(pacemakerd::replay_main(call.operand().as_ref()))),
     }],

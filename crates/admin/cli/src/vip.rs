@@ -80,7 +80,11 @@ pub(crate) const COMMAND: Command = Command {
     forms: &[
         Form {
             usage: "add ADDRESS…",
-            about: Some("Add addresses that move together, or change them"),
+            about: Some(ABOUT_ADD),
+            examples: &[
+                "add 192.0.2.10 --nodes web1,web2 --service nginx",
+                "add 192.0.2.10 --check http://localhost/ --prefer web1",
+            ],
             options: &[
                 NODES,
                 SERVICE,
@@ -116,44 +120,52 @@ pub(crate) const COMMAND: Command = Command {
         Form {
             usage: "[list]",
             about: Some("Show each address and the health of the nodes"),
+            examples: &["list"],
             options: &[JSON, YES],
             run: |call| run(|context| if call.is_json() { list_json(context) } else { list(context, &[]) }),
         },
         Form {
             usage: "move ADDRESS|ID [NODE]",
             about: Some("Move an address to another node"),
+            examples: &["move 192.0.2.10 web2"],
             options: &[YES],
             run: run_move,
         },
         Form {
             usage: "remove ADDRESS|ID",
             about: Some("Remove a virtual IP with all its addresses"),
+            examples: &["remove 192.0.2.10"],
             options: &[YES],
             run: |call| run(|context| remove(context, call.operand())),
         },
         Form {
             usage: "config",
             about: Some("Print the command that defines each virtual IP"),
+            examples: &["config"],
             options: &[JSON],
             run: |call| run(|context| if call.is_json() { list_json(context) } else { config(context) }),
         },
         Form {
             usage: "import FILE",
             about: Some("Translate a keepalived.conf into commands"),
+            examples: &["import /etc/keepalived/keepalived.conf --nodes web1,web2"],
             options: &[NODES, APPLY, FORCE, DRY_RUN, YES],
             run: run_import,
         },
         Form {
             usage: "convert",
             about: Some("Update the addresses that an earlier release has created"),
+            examples: &["convert --dry-run"],
             options: &[FORCE, DRY_RUN, YES],
             run: run_convert,
         },
     ],
-    notes: || NOTES.into(),
+    notes: String::new,
 };
 
-const NOTES: &str = "\
+const ABOUT_ADD: &str = "\
+Add addresses that move together, or change them
+
 An ADDRESS is IP[/PREFIX][@INTERFACE[:LABEL]]. It leaves a node whose interface, service or check fails.
 
 'add' inspects all nodes, prints the pcs commands and runs them after confirmation. If a step fails,

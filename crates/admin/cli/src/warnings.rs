@@ -21,16 +21,24 @@ pub(crate) const COMMAND: Command = Command {
         Form {
             usage: "[list]",
             about: Some("List the current and the silenced warnings with their keys"),
+            examples: &["list"],
             options: &[JSON],
             run: list,
         },
         Form {
             usage: "silence KEY…",
             about: Some("Hide warnings from status, doctor and the web UI on all nodes"),
+            examples: &["silence node:web2"],
             options: &[],
             run: |call| Ok(run(NAME, |env| warnings::silence(env, &call.operands))),
         },
-        Form { usage: "unsilence [KEY…]", about: Some("Show them again"), options: &[ALL], run: unsilence },
+        Form {
+            usage: "unsilence [KEY…]",
+            about: Some("Show silenced warnings again"),
+            examples: &["unsilence --all"],
+            options: &[ALL],
+            run: unsilence,
+        },
     ],
     notes,
 };
@@ -79,7 +87,7 @@ fn notes() -> String {
             Scope::Node => "[:NODE]",
             Scope::Resource => "[:RESOURCE]",
         };
-        let _ = writeln!(text, "  {:<26} {}", format!("{}{subject}", topic.name()), topic.about());
+        let _ = writeln!(text, "  {}{subject}\t{}", topic.name(), topic.about());
     }
     text
 }

@@ -28,7 +28,13 @@ const STANDBY: Opt = Opt::value("standby", "NODE", "Simulate pcs node standby NO
 pub(crate) const WHY: Command = Command {
     name: "why",
     about: "Explain the placement of resources",
-    forms: &[Form { usage: "[RESOURCE]", about: Some(""), options: &[XML_FILE, JSON], run: why }],
+    forms: &[Form {
+        usage: "[RESOURCE]",
+        about: Some(""),
+        examples: &["vip"],
+        options: &[XML_FILE, JSON],
+        run: why,
+    }],
     notes: || WHY_NOTES.into(),
 };
 
@@ -42,6 +48,7 @@ pub(crate) const WHAT_IF: Command = Command {
     forms: &[Form {
         usage: "[COMMAND…]",
         about: Some("The cluster is not affected"),
+        examples: &["--node-down web1", "-- pcs resource disable web"],
         options: &[NODE_DOWN, FAIL, STANDBY, XML_FILE, JSON],
         run: what_if,
     }],
@@ -50,16 +57,18 @@ pub(crate) const WHAT_IF: Command = Command {
 
 const WHAT_IF_NOTES: &str = "\
 Options may be repeated. COMMAND is a pcs command, written after the options and '--'. It is applied first, to a
-copy of the CIB. With a CIB file, each node has one vote.
-
-Examples:
-  relevo what-if --node-down nodo1
-  relevo what-if -- pcs resource disable web";
+copy of the CIB. With a CIB file, each node has one vote.";
 
 pub(crate) const FAILOVER_TIME: Command = Command {
     name: "failover-time",
     about: "Show the worst-case downtime when a node fails",
-    forms: &[Form { usage: "[NODE…]", about: Some(""), options: &[XML_FILE, JSON], run: failover_time }],
+    forms: &[Form {
+        usage: "[NODE…]",
+        about: Some(""),
+        examples: &["web1"],
+        options: &[XML_FILE, JSON],
+        run: failover_time,
+    }],
     notes: || FAILOVER_TIME_NOTES.into(),
 };
 
@@ -67,7 +76,7 @@ const FAILOVER_TIME_NOTES: &str = "\
 Without NODE, all cluster nodes are shown. Remote and guest nodes are shown only by name.
 
 The worst case assumes that every action runs until its timeout. To shorten a timeout:
-pcs resource update web op start timeout=20s";
+  pcs resource update web op start timeout=20s";
 
 fn why(call: &Call) -> Exit {
     const CLIENT: &str = "relevo why";

@@ -3,43 +3,12 @@
 use crate::api::{Lab, LabOptions};
 use crate::error::{Context, Error, Result};
 use crate::files::resolver_file;
+use crate::help::{commands, help};
 use crate::layout::{Layout, MAX_NODES, MAX_REMOTES, Stack};
 use crate::supervisor::is_inside_host;
 use crate::watch::{self, Format, WatchOptions};
 use std::ffi::OsString;
 use std::path::PathBuf;
-
-const HELP: &str = "usage: relevo lab COMMAND
-
-  up [--nodes N] [--stack relevo|upstream] [--corosync relevo|upstream]
-     [--remotes N] [--remoted PROGRAM]
-                        create and boot the hosts host, dns, nodo1 … nodoN, and
-                        remote1 … remoteN with the service pacemaker_remote;
-                        'upstream' selects upstream's whole stack, or only its Corosync
-  down                  destroy the lab
-  status                list the hosts with their addresses and states
-  shell HOST            open a shell on a host
-  exec HOST -- CMD…     run a command on a host; output and exit status pass through
-  cut HOST | heal HOST  disconnect or reconnect a host's network cable
-  kill HOST | boot HOST power a host off or on
-  freeze HOST | thaw HOST   suspend or resume all processes of a host
-  loss HOST PERCENT     drop a percentage of a host's packets (0: none)
-  strip                 show the power strips that fence_lab controls, and their history
-  strip strip-a|strip-b [works|jammed|silent|lies|late] [delay=MS] [pause=MS]
-                  [password=WORD]
-                        inject a fault into a power strip
-  watch ADDR [--seconds N] [--interval-ms N] [--json]
-                        ping from `host` and report each outage and which MAC address answers
-  web [PORT]            forward 127.0.0.1:PORT (default 2224) to port 2224 of the virtual IP
-  dns on|off            enable or disable the lab's name server for `host`
-  tour [--stack relevo|upstream] [--corosync relevo|upstream] [--keep]
-       [--stay] [--verbose]
-                        check the pcs tutorial and show a failover, in a separate lab;
-                        --keep leaves the lab up after a failure, and --stay always;
-                        --verbose prints every command with its output
-
-The lab's state is in $RELEVO_LAB_DIR; the default is /run/relevo-lab (root) or $XDG_RUNTIME_DIR/relevo-lab.
-";
 
 /// Exit status for a usage error.
 const STATUS_USAGE: i32 = 2;
@@ -63,11 +32,11 @@ pub fn main(args: Vec<OsString>) -> i32 {
 
 fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
     match words {
-        ["help" | "--help" | "-h"] | [_, "--help" | "-h"] => {
-            sys::out!("{HELP}");
+        [topic @ ("help" | "--help" | "-h")] | [topic, "--help" | "-h"] => {
+            sys::out!("{}", help(topic));
             Ok(0)
         }
-        [] => Err(Error::Usage(format!("missing command\n{HELP}"))),
+        [] => Err(Error::Usage(format!("missing command\n{}", help("")))),
         ["__keeper"] => crate::keeper::run(Layout::usual()).map(|()| 0),
         ["__boot", host] => {
             // The keeper reads standard output; the host keeps standard error for its lifetime.
@@ -97,7 +66,7 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
             sys::out!("{}", Lab::attach(None)?.strips()?);
             Ok(0)
         }
-        ["strip", _] => Err(Error::Usage(format!("missing power strip setting\n{HELP}"))),
+        ["strip", _] => Err(Error::Usage(format!("missing power strip setting\n{}", help("strip")))),
         ["strip", name, changes @ ..] => Lab::attach(None)?.strip(name, &changes.join(" ")).map(|()| 0),
         ["watch", address, options @ ..] => watch_address(address, options),
         ["web"] => crate::web::forward(&Lab::attach(None)?, crate::services::PCSD_PORT).map(|()| 0),
@@ -112,14 +81,10 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
 }
 
 fn unknown(word: &str) -> String {
-    const COMMANDS: [&str; 16] = [
-        "up", "down", "status", "shell", "exec", "cut", "heal", "kill", "boot", "freeze", "thaw", "loss",
-        "strip", "watch", "web", "tour",
-    ];
-    if COMMANDS.contains(&word) || word == "dns" {
-        return format!("wrong number of arguments for {word}\n{HELP}");
+    if commands().any(|(name, _)| name == word) {
+        return format!("wrong number of arguments for {word}\n{}", help(word));
     }
-    let near = COMMANDS.iter().find(|c| c.starts_with(word) || word.starts_with(**c));
+    let near = commands().map(|(name, _)| name).find(|name| name.starts_with(word) || word.starts_with(name));
     let hint = near.map(|c| format!(" (did you mean {c}?)")).unwrap_or_default();
     format!("unknown command {word}{hint}; see relevo lab help")
 }

@@ -495,8 +495,8 @@ pub fn main_usage() -> String {
     text
 }
 
-/// Breaks a text into lines of at most [`WIDTH`] columns.
-fn wrap(text: &str, first: usize, next: usize) -> String {
+/// Breaks a text into lines of at most 80 columns, with these indents for the first and the next lines.
+pub fn wrap(text: &str, first: usize, next: usize) -> String {
     let mut out = String::new();
     for paragraph in text.split('\n') {
         let mut line = " ".repeat(first);

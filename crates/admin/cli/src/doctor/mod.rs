@@ -42,6 +42,7 @@ pub(crate) const COMMAND: definition::Command = definition::Command {
     forms: &[Form {
         usage: "",
         about: Some("Check all nodes, and suggest a fix for each problem"),
+        examples: &["--local"],
         options: &[LOCAL, NO_PCS, RESOURCES, JSON],
         run: |call| Ok(base::ExitCode(run(call))),
     }],

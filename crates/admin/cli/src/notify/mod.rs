@@ -39,12 +39,14 @@ pub(crate) const COMMAND: Command = Command {
         Form {
             usage: "[list]",
             about: Some("List the targets, each with its last delivery"),
+            examples: &["list"],
             options: &[JSON],
             run: |call| Ok(operation::run(NAME, |env| list(env, call.is_json()))),
         },
         Form {
             usage: "add mail ADDRESS",
             about: Some("Send mail"),
+            examples: &["add mail ops@example.com --server smtp://mail.example.com"],
             options: &[
                 ID,
                 NO_TEST,
@@ -63,42 +65,51 @@ pub(crate) const COMMAND: Command = Command {
         },
         Form {
             usage: "add webhook URL",
-            about: Some("Post the incident as JSON"),
+            about: Some(ABOUT_WEBHOOK),
+            examples: &["add webhook https://pager.example.com/hook --critical-only"],
             options: &[ID, NO_TEST, PROXY, HEADER, TEMPLATE, MAX_BYTES, RATE_LIMIT, CRITICAL_ONLY, REPORT],
             run: |call| run_add(call, &Channel::Webhook { url: secret(call.operand()) }),
         },
         Form {
             usage: "add chat URL",
             about: Some("Post text to a Slack-compatible webhook"),
+            examples: &["add chat https://chat.example.com/hooks/KEY"],
             options: &[ID, NO_TEST, PROXY, HEADER, MAX_BYTES, RATE_LIMIT, CRITICAL_ONLY, REPORT],
             run: |call| run_add(call, &Channel::Chat { url: secret(call.operand()) }),
         },
         Form {
             usage: "add script PATH",
             about: Some("Run a script, with that JSON on its standard input"),
+            examples: &["add script /usr/local/bin/page-me"],
             options: &[ID, NO_TEST, RATE_LIMIT, CRITICAL_ONLY, REPORT],
             run: |call| run_add(call, &Channel::Script { path: call.operand().into() }),
         },
         Form {
-            usage: "test ID",
+            usage: "test TARGET",
             about: Some("Send a test message from the daemon of every node"),
+            examples: &["test notify-mail"],
             options: &[],
             run: |call| Ok(operation::run(NAME, |env| notification::test(env, call.operand()))),
         },
         Form {
-            usage: "remove ID",
+            usage: "remove TARGET",
             about: Some("Remove a target"),
+            examples: &["remove notify-mail"],
             options: &[],
             run: |call| Ok(operation::run(NAME, |env| notification::remove(env, call.operand()))),
         },
-        Form { usage: "deliver", about: None, options: &[], run: |_| finish(deliver::run()) },
-        Form { usage: "deliver-test REQUEST", about: None, options: &[], run: deliver_test },
+        Form { usage: "deliver", about: None, examples: &[], options: &[], run: |_| finish(deliver::run()) },
+        Form { usage: "deliver-test REQUEST", about: None, examples: &[], options: &[], run: deliver_test },
     ],
     notes: || NOTES.into(),
 };
 
 const NOTES: &str = "\
-A URL, password or header of '-' is read from standard input, which keeps it out of the shell's history.
+A URL, password or header of '-' is read from standard input, which keeps it out of the shell's history.";
+
+const ABOUT_WEBHOOK: &str = "\
+Post the incident as JSON
+
 A template's strings may contain {{subject}}, {{text}}, {{status}}, {{severity}}, {{action}} (trigger or resolve),
 {{id}}, {{cluster}} and {{sender}}.";
 
