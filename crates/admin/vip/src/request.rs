@@ -558,6 +558,18 @@ impl Request {
         }
         given.extend(self.required.iter().map(|text| (Some(text), true)));
 
+        // It would be taken for the name of a program.
+        let is_endpoint = |text: &&String| {
+            text.rsplit_once(':')
+                .is_some_and(|(host, port)| !host.contains([' ', '/']) && port.parse::<u16>().is_ok())
+        };
+        if let Some(text) = self.checks.iter().chain(&self.required).find(is_endpoint) {
+            return Err(RequestReport::Invalid {
+                text: text.clone(),
+                reason: "begin it with tcp:// or http://".into(),
+            });
+        }
+
         for (option, values) in self.per_check_options() {
             if values.len() > given.len().min(1) && values.len() != given.len() {
                 return Err(RequestReport::PerCheck { option });
