@@ -4,13 +4,12 @@ use admin::{Env, Error};
 use base::ExitCode;
 use event_log::history::duration;
 use pcs::standalone;
-use procedures::maintenance::{self, Drain, Plan, Record, Request, Restart, Summary};
+use procedures::maintenance::{self, DRAIN_TIMEOUT_S, Drain, Plan, Record, Request, Restart, Summary};
 use serde_json::json;
 
 use crate::definition::{Command, Form, JSON, Opt, YES};
 use crate::{Call, Exit, UsageError, out, out_json};
 
-const DRAIN_TIMEOUT_S: u64 = 600;
 const STEP_TIMEOUT_S: u64 = 1800;
 const SETTLE_S: u64 = 10;
 

@@ -132,7 +132,7 @@ pub static TABLE: &[Rule] = &[
             ticket-set together together-set unclone ungroup unmaintenance unmanage unsilence unstandby update
             utilization disable-many enable-many manage-many unmanage-many member-down member-up move-keep op-add
             op-delete op-update notify-chat notify-mail notify-remove notify-script notify-test notify-webhook
-            standby-anyway vip-move vip-remove",
+            standby-anyway unstandby-anyway vip-move vip-remove",
         ..rule(Privilege::Configure)
     },
     Rule { remote: "resource_cleanup resource_refresh", actions: "cleanup refresh", ..rule(Privilege::CleanUp) },

@@ -25,6 +25,11 @@ impl Rights {
             && (self.reads_whole_cib || !action.replaces_configuration())
     }
 
+    /// The action that this user gets for a name. The probes of a returning node would reveal what ACLs hide.
+    pub fn action(self, name: &str) -> Option<&'static Action> {
+        find(if name == "unstandby" && !self.reads_whole_cib { "unstandby-anyway" } else { name })
+    }
+
     pub fn may_read_logs(self) -> bool {
         self.allow(Privilege::ReadLogs) && self.reads_whole_cib
     }
@@ -86,6 +91,8 @@ pub(crate) enum SlotKind {
     Optional,
     /// An empty value is allowed, and means removal.
     Emptiable,
+    /// Like `Optional`, but the value is not part of the argument.
+    Flag,
     /// Several arguments.
     List,
     /// `NAME=VALUE` for each field with this prefix.
@@ -97,6 +104,7 @@ impl Slot {
         let kinds = [
             ("...", SlotKind::List),
             ("?", SlotKind::Optional),
+            ("#", SlotKind::Flag),
             ("!", SlotKind::Emptiable),
             ("*", SlotKind::Pairs),
         ];
@@ -113,8 +121,8 @@ fn slots_of(template: &'static str) -> impl Iterator<Item = Slot> {
 
 impl Command {
     /// Fills in a template. `{a}` is required, `{a?}` omits the argument if it is empty, `{a!}` may be empty, `{a...}` is a
-    /// list, and `{a_*}` stands for `NAME=VALUE` of every field `a_NAME`. A plus sign joins arguments that are omitted
-    /// together.
+    /// list, `{a#}` is the check box of a flag, and `{a_*}` stands for `NAME=VALUE` of every field `a_NAME`. A plus sign
+    /// joins arguments that are omitted together.
     fn fill(template: &'static str, form: &Form) -> Result<Command, Gap> {
         let mut command = Command::default();
         for piece in template.split(' ').filter(|piece| !piece.is_empty()) {
@@ -124,7 +132,10 @@ impl Command {
             {
                 return Err(Gap::Missing(empty.name));
             }
-            if slots.iter().any(|slot| slot.kind == SlotKind::Optional && !form.has(slot.name)) {
+            if slots
+                .iter()
+                .any(|slot| matches!(slot.kind, SlotKind::Optional | SlotKind::Flag) && !form.has(slot.name))
+            {
                 continue;
             }
             match slots.first() {
@@ -158,8 +169,12 @@ impl Command {
             if self.secret.as_ref() == Some(word) {
                 return base::HIDDEN_VALUE.into();
             }
+            // The command line takes a template from a file. Both it and a header usually contain a key.
+            if word.starts_with("--template=") {
+                return "--template=FILE".into();
+            }
             if let Some((name, value)) = word.split_once('=')
-                && (base::is_secret_name(name) || self.private.contains(name))
+                && (base::is_secret_name(name) || name == "--header" || self.private.contains(name))
                 && !value.is_empty()
             {
                 return format!("{name}={}", base::HIDDEN_VALUE);
@@ -183,7 +198,10 @@ fn with_values(word: &'static str, form: &Form) -> String {
     while let Some((before, after)) = rest.split_once('{') {
         let (inside, after) = after.split_once('}').unwrap_or((after, ""));
         text.push_str(before);
-        text.push_str(form.text(Slot::read(inside).name));
+        let slot = Slot::read(inside);
+        if slot.kind != SlotKind::Flag {
+            text.push_str(form.text(slot.name));
+        }
         rest = after;
     }
     text + rest

@@ -182,7 +182,9 @@ impl Panel {
     pub fn next_action(&self) -> Option<(&'static str, String)> {
         match self.action.name {
             "device-create" => Some(("device-test", self.form.optional("id")?)),
-            "notify-mail" | "notify-chat" | "notify-webhook" | "notify-script" => {
+            "notify-mail" | "notify-chat" | "notify-webhook" | "notify-script"
+                if self.form.has("untested") =>
+            {
                 Some(("notify-test", self.form.optional("id")?))
             }
             "device-update" => Some(("device-test", self.form.optional("resource")?)),

@@ -615,6 +615,7 @@ fn nothing_on_an_unclean_node_is_shown_as_started() {
 #[test]
 fn the_command_of_a_notification_has_no_secret() {
     for (action, fields) in [
+        ("notify-webhook", "url=https://pager.example&template={\"key\":\"hush\"}&header=X-Id:+hush"),
         ("notify-chat", "url=https://chat.example/hush"),
         ("notify-mail", "recipient=a@example.com&server=smtps://ana:hush@mail.example"),
     ] {

@@ -60,7 +60,8 @@ export async function complete(page, action, fields = {}) {
       if ((await field.count()) === 0 || (await field.getAttribute("type")) === "hidden") continue;
       if (!(await field.isVisible())) await panel.locator("details > summary").first().click();
       const kind = await field.evaluate((element) => element.nodeName);
-      await (kind === "SELECT" ? field.selectOption(value) : field.fill(value));
+      if (value === true) await field.check();
+      else await (kind === "SELECT" ? field.selectOption(value) : field.fill(value));
     }
   };
   await fill();

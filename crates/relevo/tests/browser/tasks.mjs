@@ -71,7 +71,7 @@ await complete(page, "device-test");
 // Each kind of notification is set up, and the script receives a test message.
 const notifications = "/manage/notifications";
 const url = "http://127.0.0.1:9/hush";
-const channels = { script: { script: "/run/notify/script" }, chat: { url }, webhook: { url }, mail: { recipient: "ana@example.com", sender: "cluster@example.com", server: "smtp://127.0.0.1:9" } };
+const channels = { script: { script: "/run/notify/script" }, chat: { url, untested: true }, webhook: { url, critical: true, untested: true }, mail: { untested: true, recipient: "ana@example.com", sender: "cluster@example.com", server: "smtp://127.0.0.1:9" } };
 for (const [kind, fields] of Object.entries(channels)) {
   await act(visit, notifications, `notify-${kind}`, fields);
   await page.locator("main li").getByText(`notify-${kind}`).waitFor();

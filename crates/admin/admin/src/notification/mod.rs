@@ -35,6 +35,7 @@ reports! {
         InvalidScript { path: String } = Other("'{path}' is not an absolute path"),
         Exists { id: String } = Other("notification target '{id}' already has this destination"),
         NotFound { id: String } = Other("notification target '{id}' does not exist"),
+        NotAdded = Other("the target was not added, because its test failed (--no-test adds it anyway)"),
         NotSent { id: String, reason: String } = Other("could not send a test message to '{id}': {reason}"),
         Sent { id: String, destination: String, node: String } =
             Other("Sent a test message to '{id}' ({destination}) from {node}"),
@@ -174,6 +175,26 @@ pub fn add(
         nvset::append(doc, alert, SetKind::Instance, &pairs);
         Ok(id)
     })
+}
+
+/// Like [`add`], but keeps the target only if a test message reaches it.
+///
+/// # Errors
+/// As [`add`], or if the test fails.
+pub fn add_tested(
+    env: &mut Env<'_>,
+    id: Option<&str>,
+    channel: &Channel,
+    options: &Options,
+) -> Result<String, Error> {
+    let id = add(env, id, channel, options)?;
+    if let Err(error) = test(env, &id) {
+        remove(env, &id)?;
+        return Err(
+            env.fail(error.into_reports().into_iter().chain([Report::new(NotificationReport::NotAdded)]))
+        );
+    }
+    Ok(id)
 }
 
 fn target(doc: &Document, id: &str) -> Result<Target, Error> {

@@ -159,14 +159,8 @@ fn secret(word: &str) -> String {
 }
 
 fn add(env: &mut Env<'_>, call: &Call, channel: &Channel, options: &Options) -> Result<(), Error> {
-    let id = notification::add(env, call.value(ID).as_deref(), channel, options)?;
-    if !call.has(NO_TEST)
-        && let Err(error) = notification::test(env, &id)
-    {
-        notification::remove(env, &id)?;
-        err("relevo notify: the target was not added, because its test failed (--no-test adds it anyway)");
-        return Err(error);
-    }
+    let add = if call.has(NO_TEST) { notification::add } else { notification::add_tested };
+    let id = add(env, call.value(ID).as_deref(), channel, options)?;
     out(&format!("Added notification target '{id}'"));
     Ok(())
 }

@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use serde_json::{Value, json};
 use snapshot::{NodeKind, Snapshot};
-use web::actions::{Command, Override, find};
+use web::actions::{Command, Override};
 use web::panel::{Stage, fingerprint};
 use web::{ClusterState, Filter, Flash, Form, Job, Language, Panel, Sheet, View, Viewer};
 
@@ -172,10 +172,12 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
         Err(refusal) => return refusal,
     };
     let view = View::at(form.text("back")).unwrap_or_default();
-    let Some(action) = find(form.text("do")) else { return Redirect::to(&view.address()).into_response() };
     // The cached state lags behind the CIB, so it could hide a concurrent change.
     let shown = read("", &user).await;
     let viewer = viewer_of(&shared, &user, &headers, &shown, &view).await;
+    let Some(action) = viewer.rights.action(form.text("do")) else {
+        return Redirect::to(&view.address()).into_response();
+    };
     if !viewer.rights.permit(action) {
         shared.log.info(&format!("'{}' from {}: {}: not permitted", user.name, peer.address, action.name));
         let text = viewer.language.say(
@@ -267,7 +269,10 @@ impl ActionContext<'_> {
         tokio::spawn(async move {
             let limit = match operation {
                 Operation::Cluster(ClusterOperation::Protect(_) | ClusterOperation::AddVirtualIp(_))
-                | Operation::Node(_, NodeOperation::TestFencing) => STEPWISE_LIMIT,
+                | Operation::Node(
+                    _,
+                    NodeOperation::TestFencing | NodeOperation::Drain | NodeOperation::UndoDrain,
+                ) => STEPWISE_LIMIT,
                 _ => LIMIT,
             };
             let request = WorkerRequest::Run(operation, requests::force(&panel.form));

@@ -14,7 +14,6 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use privileges::Privilege;
 use sha2::{Digest, Sha256};
-use web::actions::find;
 use web::{Form, Language, Panel, Sheet, View};
 
 use crate::auth::access;
@@ -96,7 +95,9 @@ async fn show(
     fetch_remote_state(&shared, &user, &view).await;
     let viewer = viewer_of(&shared, &user, &headers, &shown, &view).await;
     let draft = if view == View::Permissions { permits::open(&query, &viewer) } else { None };
-    let action = find(super::virtual_ip::action_name(&shown, &query, viewer.rights))
+    let action = viewer
+        .rights
+        .action(super::virtual_ip::action_name(&shown, &query, viewer.rights))
         .filter(|action| viewer.rights.permit(action));
     let panel = match action {
         Some(action) => {

@@ -28,6 +28,9 @@ pub fn preview(panel: &Panel) -> Option<Preview> {
         Some(Operation::Node(name, N::Stop | N::Remove)) => {
             Some(Preview::Operation(Operation::Node(name, N::Standby(true))))
         }
+        Some(Operation::Node(name, N::UndoDrain)) => {
+            Some(Preview::Operation(Operation::Node(name, N::Standby(false))))
+        }
         Some(Operation::RemoveVirtualIp(id)) => Some(Preview::Operation(Operation::Resource(id, R::Delete))),
         Some(operation @ (Operation::Resource(..) | Operation::Node(_, N::Drain))) => {
             Some(Preview::Operation(operation))
@@ -54,8 +57,12 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
     let sets = |kind, options| {
         Operation::Constraint(K::Sets { kind, sets: resource_sets(&form.list("resources")), options })
     };
-    let notify =
-        |channel| Operation::AddNotification(text("id"), channel, Box::new(notification_options(panel)));
+    let notify = |channel| Operation::AddNotification {
+        id: text("id"),
+        channel,
+        options: Box::new(notification_options(panel)),
+        is_tested: !form.has("untested"),
+    };
     let unassign =
         |name, is_group| A::Unassign { role: text("role"), name: text(name), is_group, autodelete: false };
     Some(match panel.action.name {
@@ -113,7 +120,8 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
 
         "standby" => node(N::Drain),
         "standby-anyway" => node(N::Standby(true)),
-        "unstandby" => node(N::Standby(false)),
+        "unstandby" => node(N::UndoDrain),
+        "unstandby-anyway" => node(N::Standby(false)),
         "maintenance" => node(N::Maintenance(true)),
         "unmaintenance" => node(N::Maintenance(false)),
         "node-start" => node(N::Start),
@@ -226,12 +234,19 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
 
 fn notification_options(panel: &Panel) -> Options {
     let form = &panel.form;
+    let common = Options { is_critical_only: form.has("critical"), ..Options::default() };
     match panel.action.name {
         "notify-mail" => {
-            Options { user: form.optional("login"), password: form.optional("secret"), ..Options::default() }
+            Options { user: form.optional("login"), password: form.optional("secret"), ..common }
         }
-        "notify-chat" | "notify-webhook" => Options { proxy: form.optional("proxy"), ..Options::default() },
-        _ => Options::default(),
+        "notify-chat" => Options { proxy: form.optional("proxy"), ..common },
+        "notify-webhook" => Options {
+            proxy: form.optional("proxy"),
+            template: form.optional("template"),
+            headers: form.optional("header").into_iter().collect(),
+            ..common
+        },
+        _ => common,
     }
 }
 
@@ -259,7 +274,7 @@ mod tests {
         let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
             devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option \
             before after interval timeout task operation selected recipient sender server url script target \
-            login secret proxy ip service check gateway prefer";
+            login secret header template proxy ip service check gateway prefer";
         let mut form = Form::default();
         fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
         for action in ACTIONS {
@@ -275,6 +290,15 @@ mod tests {
                     "{value}: {command}: {operation}"
                 );
             }
+        }
+    }
+
+    #[test]
+    fn unstandby_undoes_a_drain_unless_acls_hide_resources() {
+        for (reads_whole_cib, expected) in [(true, N::UndoDrain), (false, N::Standby(false))] {
+            let action = web::Rights { reads_whole_cib, ..Default::default() }.action("unstandby").unwrap();
+            let panel = Panel::new(action, Form::parse("node=n1"), Vec::new());
+            assert_eq!(operation(&panel), Some(Operation::Node("n1".into(), expected)));
         }
     }
 

@@ -15,6 +15,7 @@ use base::FenceAction;
 use cib_model::Pairs;
 use cib_model::resource::Resource;
 use pacemaker_client::Place;
+use procedures::maintenance::{self, DRAIN_TIMEOUT_S, Drain};
 use procedures::protect::survey::Survey;
 use procedures::protect::{self, Plan};
 use serde_json::{Value, json};
@@ -67,7 +68,11 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         Operation::SetOperationDefaults(pairs) => {
             defaults::update(env, defaults::Section::Operations, &Pairs(pairs))
         }
-        Operation::AddNotification(id, channel, options) => {
+        // A preview works on a copy of the CIB, and sends nothing.
+        Operation::AddNotification { id, channel, options, is_tested: true } if env.store.is_live() => {
+            admin::notification::add_tested(env, Some(&id), &channel, &options).map(drop)
+        }
+        Operation::AddNotification { id, channel, options, .. } => {
             admin::notification::add(env, Some(&id), &channel, &options).map(drop)
         }
         Operation::RemoveNotification(id) => admin::notification::remove(env, &id),
@@ -191,12 +196,7 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
 }
 
 pub(super) fn drain(env: &mut Env<'_>, node: String, is_dry_run: bool) -> Result<(), Error> {
-    /// Shorter than the limit of a job, so that the drain itself says what it was waiting for.
-    const TIMEOUT_S: u64 = 240;
-    procedures::maintenance::drain(
-        env,
-        &procedures::maintenance::Drain { node, may_stop: Vec::new(), timeout_s: TIMEOUT_S, is_dry_run },
-    )
+    maintenance::drain(env, &Drain { node, may_stop: Vec::new(), timeout_s: DRAIN_TIMEOUT_S, is_dry_run })
 }
 
 fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<(), Error> {
@@ -211,6 +211,11 @@ fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<
     match operation {
         N::Standby(enabled) => node::set_mode(env, &mode(node::Mode::Standby, enabled, names)),
         N::Drain => drain(env, name, false),
+        N::UndoDrain => {
+            // The probes precede the change of the CIB, so they must not run for a user whose ACLs forbid that change.
+            super::preview::require_accepted(env, Operation::Node(name.clone(), N::Standby(false)))?;
+            maintenance::undo_drain(env, &name, DRAIN_TIMEOUT_S)
+        }
         N::Maintenance(enabled) => node::set_mode(env, &mode(node::Mode::Maintenance, enabled, names)),
         N::SetAttributes(pairs) => node::set_attributes(env, &name, &Pairs(pairs)),
         N::SetUtilization(pairs) => {

@@ -22,7 +22,12 @@ pub enum Operation {
     SetProperties(Pairs),
     SetResourceDefaults(Pairs),
     SetOperationDefaults(Pairs),
-    AddNotification(String, admin::notification::Channel, Box<admin::notification::Options>),
+    AddNotification {
+        id: String,
+        channel: admin::notification::Channel,
+        options: Box<admin::notification::Options>,
+        is_tested: bool,
+    },
     RemoveNotification(String),
     TestNotification(String),
     MoveVirtualIp {
@@ -56,7 +61,7 @@ impl Operation {
             ),
             Self::Constraint(_)
             | Self::Acl(_)
-            | Self::AddNotification(..)
+            | Self::AddNotification { .. }
             | Self::RemoveNotification(_)
             | Self::SetEnabled(..)
             | Self::SetManaged(..)
@@ -145,6 +150,7 @@ pub enum NodeOperation {
     Standby(bool),
     /// Standby, unless it takes a service down.
     Drain,
+    UndoDrain,
     Maintenance(bool),
     SetAttributes(Pairs),
     SetUtilization(Pairs),

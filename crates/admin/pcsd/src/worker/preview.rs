@@ -40,6 +40,12 @@ impl Store for CheckedCopy {
     }
 }
 
+/// Fails if the CIB manager would refuse an operation that changes only the CIB.
+pub(super) fn require_accepted(env: &mut Env<'_>, operation: Operation) -> Result<(), Error> {
+    let mut copy = CheckedCopy(MemoryStore(env.load()?));
+    execute::run(&mut Env::new(env.paths, &mut copy, &mut *env.reporter), operation).map(drop)
+}
+
 /// The CIB of the trial after a change. The store of `env` is not touched.
 fn changed<T>(
     env: &mut Env<'_>,

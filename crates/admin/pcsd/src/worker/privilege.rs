@@ -38,7 +38,7 @@ impl Operation {
             | Self::UpdateOp(..)
             | Self::DeleteOp(_)
             | Self::Constraint(_)
-            | Self::AddNotification(..)
+            | Self::AddNotification { .. }
             | Self::RemoveNotification(_)
             | Self::MoveVirtualIp { .. }
             | Self::RemoveVirtualIp(_)
@@ -63,6 +63,7 @@ fn of_node(operation: &NodeOperation) -> Privilege {
     match operation {
         N::Standby(_)
         | N::Drain
+        | N::UndoDrain
         | N::Maintenance(_)
         | N::SetAttributes(_)
         | N::SetUtilization(_)

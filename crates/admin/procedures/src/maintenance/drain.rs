@@ -19,6 +19,8 @@ use super::watch::Watch;
 use super::{Obstacle, strays};
 use crate::planned_stops;
 
+/// The default timeout of a drain and of its undoing.
+pub const DRAIN_TIMEOUT_S: u64 = 600;
 /// The limits of the wait for the services after a failed drain, whose own timeout may be much shorter or longer.
 const RECOVERY_MIN_S: u64 = 60;
 const RECOVERY_MAX_S: u64 = 300;

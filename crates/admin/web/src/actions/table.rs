@@ -197,7 +197,13 @@ pub const ACTIONS: &[Action] = &[
         "node",
         "node standby {node}",
     ),
-    action("unstandby", ("Unstandby", "Quitar de standby"), "node", "node unstandby {node}"),
+    action("unstandby", ("Unstandby", "Quitar de standby"), "node", "relevo drain {node} --undo"),
+    action(
+        "unstandby-anyway",
+        ("Unstandby without checks", "Quitar de standby sin comprobar"),
+        "node",
+        "node unstandby {node}",
+    ),
     noted(
         action("maintenance", ("Maintenance", "Poner en mantenimiento"), "node", "node maintenance {node}"),
         "The node's resources keep running, but are neither monitored nor recovered.",
@@ -336,7 +342,7 @@ pub const ACTIONS: &[Action] = &[
             "notify-mail",
             ("Notify by mail", "Notificar por correo"),
             "",
-            "relevo notify add mail {recipient} --from={sender?} --server={server?} --user={login?} --password={secret?} --id={id} --no-test",
+            "relevo notify add mail {recipient} --from={sender?} --server={server?} --user={login?} --password={secret?} --id={id} --critical-only{critical#} --no-test{untested#}",
         )
     },
     Action {
@@ -345,7 +351,7 @@ pub const ACTIONS: &[Action] = &[
             "notify-chat",
             ("Notify a chat", "Notificar a un chat"),
             "",
-            "relevo notify add chat {url} --proxy={proxy?} --id={id} --no-test",
+            "relevo notify add chat {url} --proxy={proxy?} --id={id} --critical-only{critical#} --no-test{untested#}",
         )
     },
     Action {
@@ -354,7 +360,7 @@ pub const ACTIONS: &[Action] = &[
             "notify-webhook",
             ("Call a webhook", "Llamar a un webhook"),
             "",
-            "relevo notify add webhook {url} --proxy={proxy?} --id={id} --no-test",
+            "relevo notify add webhook {url} --template={template?} --header={header?} --proxy={proxy?} --id={id} --critical-only{critical#} --no-test{untested#}",
         )
     },
     Action {
@@ -363,7 +369,7 @@ pub const ACTIONS: &[Action] = &[
             "notify-script",
             ("Run a script", "Ejecutar un script"),
             "",
-            "relevo notify add script {script} --id={id} --no-test",
+            "relevo notify add script {script} --id={id} --critical-only{critical#} --no-test{untested#}",
         )
     },
     action(

@@ -62,6 +62,22 @@ const FIELDS: &[Field] = &[
     ),
     field_of("secret", ("Password of that user", "Contraseña de ese usuario"), Input::Password),
     field_of("proxy", ("Proxy (optional)", "Proxy (opcional)"), Input::Text),
+    field_of(
+        "header",
+        ("HTTP header, as NAME: VALUE (optional)", "Cabecera HTTP, como NOMBRE: VALOR (opcional)"),
+        Input::Password,
+    ),
+    hinted(
+        field_of("template", ("JSON template (optional)", "Plantilla JSON (opcional)"), Input::Text),
+        "Its strings may contain placeholders such as {{subject}}, {{text}}, {{action}} and {{id}}.",
+        "Sus cadenas pueden contener marcadores como {{subject}}, {{text}}, {{action}} e {{id}}.",
+    ),
+    field_of(
+        "critical",
+        ("Send only outages, as for a pager", "Enviar solo las caídas, como para un busca"),
+        Input::Text,
+    ),
+    field_of("untested", ("Do not send a test message", "No enviar un mensaje de prueba"), Input::Text),
     field_of("node", ("Node", "Nodo"), Input::Node),
     field_of("name", ("Name", "Nombre"), Input::Text),
     field_of("value", ("Value (leave empty to remove)", "Valor (vacío para eliminarlo)"), Input::Text),
@@ -228,6 +244,10 @@ pub(super) fn input(
     let option = |value: &str| html! { option value=(value) selected[value == given] { (value) } };
     let hint = l.say(known.hint.0, known.hint.1);
     let label = l.say(known.label.0, known.label.1);
+    if slot.kind == SlotKind::Flag {
+        return html! { label.check { input type="checkbox" name=(known.name) checked[!given.is_empty()]; span { (label) } } };
+    }
+
     html! {
         label {
             span { (label) }

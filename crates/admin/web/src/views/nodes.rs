@@ -97,7 +97,7 @@ fn actions(node: &Node, view: &View, viewer: &Viewer) -> Markup {
     ];
     html! {
         (act(if node.is_standby { "unstandby" } else { "standby" }))
-        @if !node.is_standby { (act("standby-anyway")) }
+        (act(if node.is_standby { "unstandby-anyway" } else { "standby-anyway" }))
         (act(if node.is_maintenance { "unmaintenance" } else { "maintenance" }))
         @if is_member { (act(if node.state.is_there() { "node-stop" } else { "node-start" })) }
         @if node.state.is_there() { (act("down")) }
