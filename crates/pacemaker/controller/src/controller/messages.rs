@@ -93,9 +93,7 @@ impl Controller {
         if join::has_stalled(message) && !self.is_evicting() {
             self.eviction = Eviction::begin(&mut self.cx, env, &mut self.transitions, from);
         }
-        if self.cx.peers.is_in_phase(from, Join::None) {
-            self.integration.offer(&mut self.cx, env, from);
-        }
+        self.integration.receive_announcement(&mut self.cx, env, from);
     }
 
     fn receive_offer(&mut self, env: &Env<'_>, from: NodeId, offer: Element<'_>) {

@@ -95,3 +95,28 @@ fn a_node_joins_an_upstream_dc_again_after_the_late_result_of_its_own_fencing() 
         assert_eq!(announcements.count(), expected, "{target}");
     }
 }
+
+#[test]
+fn an_offer_is_repeated_for_a_node_that_was_still_starting() {
+    let cib = cib::empty_cib();
+    let env = Env::at_rest(&cib, 1);
+    let nodes = [NodeId(1), NodeId(2)];
+    let announcement = Document::parse("<message crm_task='join_announce'/>").unwrap();
+    let local = LocalState::new(Document::parse("<lrm/>").unwrap(), std::iter::empty());
+
+    let mut controller = Controller::new(Config::of_pair(1));
+    controller.handle_membership(&env, &nodes, true);
+    controller.handle_processes(&env, Processes { running: &nodes, ..Processes::default() });
+    controller.take_over(&env);
+    while controller.poll_output().is_some() {}
+
+    for (now_ms, expected) in [(10, 0), (1_100, 1)] {
+        controller.handle_message(&Env { now_ms, ..env }, NodeId(2), "n2", &announcement, &local);
+
+        let offers = std::iter::from_fn(|| controller.poll_output()).filter(|output| {
+            let Output::Send { message, .. } = output else { return false };
+            message.root_element().attr("crm_task") == Some("join_offer")
+        });
+        assert_eq!(offers.count(), expected, "after {now_ms} ms");
+    }
+}

@@ -22,6 +22,8 @@ use crate::{Output, outdated_history};
 const JOIN_TIMEOUT_MS: u64 = 180_000;
 /// Default of `join-finalization-timeout`, in ms.
 const FINALIZATION_TIMEOUT_MS: u64 = 30 * 60_000;
+/// An announcement that follows an offer within this time has crossed it on the ring, in ms.
+const CROSSING_MS: u64 = 500;
 
 #[derive(Debug, Default)]
 pub(crate) struct Integration {
@@ -85,6 +87,16 @@ impl Integration {
             ACCOUNT.attribute(&Vec::new()),
         ];
         self.send(cx, env, "join_offer", id, &attributes);
+    }
+
+    /// A node asks to join. Upstream discards an offer that arrives while its controller is starting, and announces itself a
+    /// second later. Without another offer, nothing would be scheduled until its `dc-deadtime` had passed.
+    pub fn receive_announcement(&mut self, cx: &mut Context, env: &Env<'_>, from: NodeId) {
+        let has_missed_offer =
+            cx.peers.is_in_phase(from, Join::Offered) && env.now_ms > self.offered_ms(from) + CROSSING_MS;
+        if has_missed_offer || cx.peers.is_in_phase(from, Join::None) {
+            self.offer(cx, env, from);
+        }
     }
 
     /// Has the members whose state was deleted report it again. Returns whether there are any.
