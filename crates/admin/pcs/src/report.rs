@@ -120,7 +120,8 @@ impl Sink for Console {
             return None;
         }
         let mut answer = String::new();
-        let question = format!("WARNING: {risk}\nType 'yes' to continue: ");
+        // Scripts that use expect(1) wait for these words.
+        let question = format!("WARNING: {risk}\nType 'yes' or 'y' to proceed, anything else to cancel: ");
         let asked = write!(std::io::stdout(), "{question}").and_then(|()| std::io::stdout().flush());
         // A failed read counts as an empty answer.
         let _ = asked.and_then(|()| std::io::stdin().read_line(&mut answer));
