@@ -41,36 +41,57 @@ pub struct Programs {
     pub labs: Vec<Program>,
 }
 
+/// Builds only the tests with a lab, and the programs that they run.
+///
+/// # Errors
+/// When something does not build.
+pub fn build_labs() -> Result<Vec<Program>, String> {
+    Ok(build_targets(&["--test", "lab*"])?.labs)
+}
+
 /// Builds all tests, and the programs that they run.
 ///
 /// # Errors
 /// When something does not build.
-pub fn build() -> Result<Programs, String> {
-    let format = "--message-format=json-render-diagnostics";
+pub fn build(tier: Tier) -> Result<Programs, String> {
     // `--tests` would override the pattern, and leave out the lab tests.
-    let arguments = ["test", "--quiet", "--workspace", "--lib", "--bins", "--test", "*", "--no-run", format];
+    let mut options = vec!["--lib", "--bins", "--test", "*"];
+    if tier != Tier::Ci {
+        // Optimising the simulator takes much longer than it saves in these few runs.
+        options.push("--config=profile.dev.package.cluster-sim.opt-level=0");
+    }
+    let programs = build_targets(&options)?;
+
+    let exists = |name: &str| programs.labs.iter().chain(&programs.alone).any(|program| program.name == name);
+    if let Some(unknown) = tier::named().find(|name| !exists(name)) {
+        return Err(format!("there is no test program {unknown} (xtask/src/tier.rs)"));
+    }
+    Ok(programs)
+}
+
+fn build_targets(options: &[&str]) -> Result<Programs, String> {
+    let format = "--message-format=json-render-diagnostics";
+    let arguments = [&["test", "--quiet", "--workspace", "--no-run", format], options].concat();
     eprintln!("\n▸ cargo {}", arguments.join(" "));
-    let mut command = Command::new("cargo");
+
+    let mut command = Command::new("nice");
+    command.args(["-n", BACKGROUND_NICENESS, "cargo"]);
     without_package(&mut command);
     let output = command.args(arguments).current_dir(root()).stderr(Stdio::inherit()).output();
     let output = output.map_err(|error| format!("cargo test: {error}"))?;
     if !output.status.success() {
         return Err("the tests do not build".into());
     }
-    let text = String::from_utf8_lossy(&output.stdout);
-    let all: Vec<Program> = text.lines().filter_map(program).collect();
-    let (mut labs, mut alone) = (Vec::new(), Vec::new());
-    for mut program in all {
+
+    let mut labs = Vec::new();
+    let mut alone = Vec::new();
+    for mut program in String::from_utf8_lossy(&output.stdout).lines().filter_map(program) {
         program.tests = program.list()?;
         if program.is_lab {
             labs.extend(program.modules());
         } else {
             alone.push(program);
         }
-    }
-    let exists = |name: &str| labs.iter().chain(&alone).any(|program| program.name == name);
-    if let Some(unknown) = tier::named().find(|name| !exists(name)) {
-        return Err(format!("there is no test program {unknown} (xtask/src/tier.rs)"));
     }
     Ok(Programs { alone, labs })
 }

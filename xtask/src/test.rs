@@ -1,6 +1,6 @@
 //! `cargo xtask test`: the tests of a [`Tier`], or the release gate.
 
-use crate::programs::{self, Program, Programs};
+use crate::programs::{self, Program};
 use crate::report::Report;
 use crate::run::{BACKGROUND_NICENESS, command, processors, target};
 use crate::tier::Tier;
@@ -32,10 +32,15 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
     report.step("layers", crate::edges::check);
     report.step("dependencies", crate::dependencies::check);
 
+    // Labs mostly wait, so they begin while the other tests are compiled. In CI, the linters fill that time.
+    let build_first = || match tier {
+        Tier::Default => programs::build_labs(),
+        Tier::Quick | Tier::Ci => programs::build(tier).map(|programs| programs.labs),
+    };
     let mut built = None;
     report.beside(
         |report| {
-            report.step("build", || programs::build().map(|programs| built = Some(programs)));
+            report.step("build", || build_first().map(|labs| built = Some(labs)));
         },
         |report| {
             if installs {
@@ -43,8 +48,8 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
             }
         },
     );
-    if let Some(Programs { alone, labs }) = built {
-        report.beside(|report| without_labs(report, alone, tier), |report| with_labs(report, labs, tier));
+    if let Some(labs) = built {
+        report.beside(|report| without_labs(report, tier), |report| with_labs(report, labs, tier));
     }
 
     if tier != Tier::Ci {
@@ -56,7 +61,12 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
 }
 
 /// The steps that keep the processors busy.
-fn without_labs(report: &mut Report, alone: Vec<Program>, tier: Tier) {
+fn without_labs(report: &mut Report, tier: Tier) {
+    let mut alone = Vec::new();
+    if !report.step("rest of the build", || programs::build(tier).map(|programs| alone = programs.alone)) {
+        return;
+    }
+
     if tier == Tier::Ci {
         // First, so that it is ready when the upgrade test has its turn among the labs.
         report.step("newest release", build_newest_release);
@@ -120,7 +130,7 @@ fn rust_linters() -> Result<(), String> {
 /// # Errors
 /// A test fails, or a name is unknown.
 pub fn labs(names: &[String]) -> Result<(), String> {
-    let mut labs: Vec<Program> = programs::build()?.labs;
+    let mut labs = programs::build_labs()?;
     let is_known = |name: &str| labs.iter().any(|program| program.name == name);
     if let Some(unknown) = names.iter().find(|name| !is_known(name)) {
         let known: Vec<&str> = labs.iter().map(|program| program.name.as_str()).collect();

@@ -20,8 +20,9 @@ pub const GATE_LABS: &[&str] =
 
 /// The tests without a lab that compute for long, and so run only in CI: a program, and parts of the names of its tests.
 const LONG_TESTS: &[(&str, &[&str])] = &[
-    ("cluster-sim/integration", &["search::", "clusters::", "an_hour_on_starved"]),
+    ("cluster-sim/integration", &["search::", "clusters::", "seeds::"]),
     ("cluster-sim/lib", &["corner_cases::"]),
+    ("corosync-core/integration", &["arbitrary_requests"]),
     ("corosync-core/lib", &["vqsim::"]),
     ("relevo/integration", &["advice::"]),
     ("scheduler-tests/scheduler", &["extremes::", "oracle::", "robust::", "deliberate_bugs::"]),
