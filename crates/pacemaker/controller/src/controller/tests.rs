@@ -1,4 +1,5 @@
 use super::*;
+use crate::membership::Join;
 use crate::transition::Blocker;
 use crate::{Fencing, LocalState, Processes};
 
@@ -118,5 +119,15 @@ fn an_offer_is_repeated_for_a_node_that_was_still_starting() {
             message.root_element().attr("crm_task") == Some("join_offer")
         });
         assert_eq!(offers.count(), expected, "after {now_ms} ms");
+    }
+
+    // The node may have received both offers, but must be acknowledged only once.
+    for (join_id, phase) in [(1, Join::Offered), (2, Join::Requested)] {
+        let request = format!(
+            "<message crm_task='join_request' join_id='{join_id}' crm_feature_set='3.20.1'>\
+             <crm_xml><generation_tuple/></crm_xml></message>"
+        );
+        controller.handle_message(&env, NodeId(2), "n2", &Document::parse(&request).unwrap(), &local);
+        assert!(controller.cx.peers.is_in_phase(NodeId(2), phase), "{join_id}");
     }
 }

@@ -25,10 +25,35 @@ const FINALIZATION_TIMEOUT_MS: u64 = 30 * 60_000;
 /// An announcement that follows an offer within this time has crossed it on the ring, in ms.
 const CROSSING_MS: u64 = 500;
 
+/// Numbers the offers, so that answers to an earlier takeover or to a repeated offer are ignored. An upstream node that is
+/// acknowledged twice stays pending, and refuses all actions.
+#[derive(Debug, Default)]
+struct JoinIds {
+    last: u32,
+    of_takeover: u32,
+    of_repetitions: BTreeMap<NodeId, u32>,
+}
+
+impl JoinIds {
+    fn renew_all(&mut self) {
+        self.last += 1;
+        self.of_takeover = self.last;
+        self.of_repetitions.clear();
+    }
+
+    fn renew(&mut self, node: NodeId) {
+        self.last += 1;
+        self.of_repetitions.insert(node, self.last);
+    }
+
+    fn of(&self, node: NodeId) -> String {
+        self.of_repetitions.get(&node).unwrap_or(&self.of_takeover).to_string()
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Integration {
-    /// Counts this node's takeovers, so that answers to an earlier one are ignored.
-    id: u32,
+    ids: JoinIds,
     copies: Copies,
     /// When each node was sent the first offer that it has not answered, or the one that it answered last, in ms.
     offered_ms: BTreeMap<NodeId, u64>,
@@ -38,7 +63,7 @@ pub(crate) struct Integration {
 
 impl Integration {
     pub fn begin(&mut self, cx: &mut Context) {
-        self.id += 1;
+        self.ids.renew_all();
         cx.peers.reset_phases();
     }
 
@@ -66,7 +91,9 @@ impl Integration {
     }
 
     pub fn offer(&mut self, cx: &mut Context, env: &Env<'_>, id: NodeId) {
-        if !cx.peers.is_in_phase(id, Join::Offered) {
+        if cx.peers.is_in_phase(id, Join::Offered) {
+            self.ids.renew(id);
+        } else {
             self.offered_ms.insert(id, env.now_ms);
         }
         self.copies.forget(id);
@@ -110,7 +137,7 @@ impl Integration {
     }
 
     fn send(&self, cx: &mut Context, env: &Env<'_>, task: &str, to: NodeId, more: &[(&str, String)]) {
-        let mut attributes = vec![("join_id", self.id.to_string()), ("dc-leaving", false.to_string())];
+        let mut attributes = vec![("join_id", self.ids.of(to)), ("dc-leaving", false.to_string())];
         attributes.extend_from_slice(more);
         let route = Route { task, to: "crmd", from: "dc", host: Some(cx.peers.name(to)) };
         cx.out.send(env, "create_dc_message", route, None, &attributes);
@@ -120,14 +147,14 @@ impl Integration {
         self.send(cx, env, "join_ack_nack", to, &[("join_ack_nack", is_accepted.to_string())]);
     }
 
-    fn is_current(&self, message: Element<'_>) -> bool {
-        message.attr("join_id") == Some(&self.id.to_string())
+    fn is_current(&self, from: NodeId, message: Element<'_>) -> bool {
+        message.attr("join_id") == Some(&self.ids.of(from))
     }
 
     /// Rejects a node whose version cannot join. Returns whether the request may be accepted; until it is, the join does not
     /// wait for the node.
     pub fn screen(&self, cx: &mut Context, env: &Env<'_>, from: NodeId, request: Element<'_>) -> bool {
-        if !self.is_current(request) || body(request).is_none() || cx.peers.get(from).is_none() {
+        if !self.is_current(from, request) || body(request).is_none() || cx.peers.get(from).is_none() {
             return false;
         }
         cx.peers.set_phase(from, Join::None);
@@ -188,7 +215,7 @@ impl Integration {
         from: NodeId,
         message: Element<'_>,
     ) -> bool {
-        if !self.is_current(message) || !cx.peers.is_in_phase(from, Join::Acknowledged) {
+        if !self.is_current(from, message) || !cx.peers.is_in_phase(from, Join::Acknowledged) {
             return false;
         }
 
