@@ -160,7 +160,7 @@ fn grow_and_destroy(c: Cluster, mut act: impl FnMut(&Cluster, &'static str)) {
         let incidents = c.ok("nodo1", "relevo incidents");
         incidents
             .lines()
-            .any(|line| line.contains(" resolved ") && line.contains("nodo3.example.com was fenced"))
+            .any(|line| line.contains(" resolved ") && line.contains("fencing of nodo3.example.com"))
     });
     c.lab.strip("strip-a", "jammed").unwrap();
     c.lab.kill("nodo3").unwrap();

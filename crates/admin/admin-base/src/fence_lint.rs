@@ -29,6 +29,5 @@ pub fn short_token(before: &Document, after: &Document, paths: &Paths) -> Option
     if has_fencing(before) || !has_fencing(after) {
         return None;
     }
-    let (hazard, remedy) = hazards::short_token(&RingSettings::of(&settings::read_lossy(paths)?))?;
-    Some(format!("{hazard}. Next: {remedy}"))
+    Some(hazards::short_token(&RingSettings::of(&settings::read_lossy(paths)?))?.line())
 }

@@ -6,10 +6,9 @@ use std::sync::Arc;
 use cib_model::nvset::{self, SetKind};
 use cib_model::{find, id, properties};
 use snapshot::Snapshot;
-use status::silenced::{self, Key, KeyError, PROPERTY, Scope, Topic};
+use snapshot::keys::{self, Code, Key, KeyError, PROPERTY, Scope};
 use xml::{Document, Element};
 
-use crate::service::{Query, State};
 use crate::{Env, Error, Report, reports};
 
 /// The property has a set of its own, because pcs and crmsh check the names in the first one.
@@ -92,22 +91,18 @@ pub struct Listing {
 /// If the CIB cannot be read.
 pub fn list(env: &mut Env<'_>) -> Result<Listing, Error> {
     let cib = Arc::new(env.load()?);
-    let mut outside = snapshot::Outside { now_s: sys::clock::now_s(), ..snapshot::Outside::default() };
-    if let Some(mut facts) = env.store.is_live().then(|| snapshot::live::facts(None)).flatten() {
-        let enabled = Query::start(State::Enabled, &["corosync", "pacemaker"]).finish();
-        facts.starts_at_boot = Some(!enabled.contains(&false));
-        outside = facts.outside();
-    }
-    let snapshot = Snapshot::new(&cib, &outside)
-        .map_err(|error| crate::store::StoreError::Unreadable(error.to_string()))?;
-    let mut active: Vec<_> =
-        snapshot.warnings.iter().map(|warning| (warning.key(), warning.to_string())).collect();
-    let devices = crate::status::risky_devices(&cib).into_iter();
-    active.extend(devices.map(|key| (Some(key.clone()), key.topic.about().to_string())));
+    let snapshot = if env.store.is_live() {
+        snapshot::live::snapshot(&crate::status::overview(env)?)
+    } else {
+        Snapshot::new(&cib, &snapshot::Outside { now_s: sys::clock::now_s(), ..Default::default() })
+    };
+    let snapshot = snapshot.map_err(|error| crate::store::StoreError::Unreadable(error.to_string()))?;
+    let warnings = snapshot.findings.iter().filter(|it| it.is_warning);
+    let mut active: Vec<_> = warnings.map(|it| (it.key(), it.to_string())).collect();
 
     // The health of a CIB file says nothing about a cluster.
     for problem in snapshot.health.problems.iter().filter(|_| env.store.is_live()) {
-        let key = snapshot::health::accepted::key(problem).and_then(|key| key.parse().ok());
+        let key = snapshot::health::accepted::key(problem);
         if key.is_some() && active.iter().all(|(known, _)| *known != key) {
             active.push((key, problem.to_string()));
         }
@@ -117,27 +112,29 @@ pub fn list(env: &mut Env<'_>) -> Result<Listing, Error> {
 
 /// Keys of a later version are kept as they are.
 fn stored(doc: &Document) -> BTreeSet<String> {
-    silenced::stored(doc).map(str::to_string).collect()
+    keys::stored(doc).map(str::to_string).collect()
 }
 
 fn checked(doc: &Document, text: &str) -> Result<Key, Error> {
     let key: Key = text.parse().map_err(|error| match error {
-        KeyError::UnknownTopic => Report::new(WarningsReport::UnknownTopic { key: text.into() })
-            .meant(text.split(':').next().unwrap_or(text), Topic::ALL.map(Topic::name))
+        KeyError::UnknownCode => Report::new(WarningsReport::UnknownTopic { key: text.into() })
+            .meant(text.split(':').next().unwrap_or(text), Code::SILENCEABLE.iter().map(|it| it.name()))
             .try_next("relevo warnings --help"),
         KeyError::InvalidSubject(topic) => {
             Report::new(WarningsReport::InvalidSubject { key: text.into(), topic: topic.name().into() })
         }
     })?;
     let Some(subject) = &key.subject else { return Ok(key) };
-    let (kind, known): (_, Vec<&str>) = match key.topic.scope() {
+    let (kind, known): (_, Vec<&str>) = match key.code.scope() {
         Scope::Node => {
             let nodes = doc.root_element().path(&["configuration", "nodes"]).into_iter();
             ("node", nodes.flat_map(Element::children).filter_map(|node| node.attr("uname")).collect())
         }
         _ => ("resource", find::all(doc).into_iter().filter_map(|resource| resource.attr("id")).collect()),
     };
-    if known.contains(&subject.as_str()) {
+    // The CIB lacks a node that has never joined.
+    let is_configured = || snapshot::incidents::facts().configured_nodes.values().any(|name| name == subject);
+    if known.contains(&subject.as_str()) || (key.code == Code::Node && is_configured()) {
         return Ok(key);
     }
     let report = Report::new(WarningsReport::UnknownSubject { kind: kind.into(), subject: subject.clone() });

@@ -1,11 +1,9 @@
 //! `relevo status`: the state of the cluster, as `crm_mon` shows it or as JSON.
 
-use std::sync::Arc;
-
 use base::ExitCode;
 use serde_json::json;
 use snapshot::health::{Health, Level};
-use snapshot::{Snapshot, incidents, live};
+use snapshot::{incidents, live};
 
 use crate::definition::{Command, Form, JSON, Opt};
 use crate::{Call, Exit, err, out};
@@ -37,24 +35,20 @@ fn run(call: &Call) -> Exit {
     let published = incidents::Published::read();
     if is_live
         && let Ok(overview) = live::connect("relevo status", "")
-        && let Ok(health) = live::health(overview.cib.clone(), published.facts.clone())
+        && let Ok(snapshot) = live::snapshot(&overview)
     {
+        let health = &snapshot.health;
         out(&format!("Health: {}", health.summary()));
-        for line in addresses(&health).into_iter().chain(published.status_lines()) {
+        for line in addresses(health).into_iter().chain(published.status_lines()) {
             out(&line);
         }
-        if let Some(warning) = crate::warnings::fence_race(&overview.cib) {
-            out(&warning);
-        }
-        for lost in pacemaker_client::lost_changes() {
-            let kind = snapshot::WarningKind::LostChanges(lost);
-            let warning = snapshot::Warning { kind, weight: snapshot::Weight::Notice, remedy: None };
-            out(&format!("Warning: {warning}"));
+        for finding in snapshot.distinct_findings().filter(|it| it.is_warning) {
+            out(&format!("Warning: {}", finding.line()));
         }
         out("");
 
         if !health.helpers.is_empty() {
-            sys::out!("{}", admin::status::without_helpers(&overview, &health));
+            sys::out!("{}", admin::status::without_helpers(&overview, health));
             return Ok(ExitCode::OK);
         }
     }
@@ -111,8 +105,7 @@ fn json() -> ExitCode {
             return ExitCode::DISCONNECT;
         }
     };
-    let outside = live::facts(Some(&overview)).map(|facts| facts.outside()).unwrap_or_default();
-    match Snapshot::new(&Arc::new(overview.cib), &outside).map(|snapshot| snapshot.to_json()) {
+    match live::snapshot(&overview).map(|snapshot| snapshot.to_json()) {
         Ok(Ok(text)) => {
             out(&text);
             ExitCode::OK

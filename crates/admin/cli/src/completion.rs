@@ -4,7 +4,7 @@ use admin::notification::Target;
 use cib_model::resource::Resource;
 use cib_model::vip::Part;
 use pacemaker_client::{Cib, Place};
-use status::silenced::{Silenced, Topic};
+use snapshot::{Code, Silenced};
 use xml::Document;
 
 use crate::definition::{Command, Opt, options_of};
@@ -112,6 +112,6 @@ fn incidents() -> Candidates {
 fn warning_keys() -> Candidates {
     let mut keys =
         from_cib(|cib| Silenced::of(cib).keys().map(|key| (key.to_string(), "silenced".into())).collect());
-    keys.extend(Topic::ALL.iter().map(|topic| (topic.name().into(), topic.about().into())));
+    keys.extend(Code::SILENCEABLE.iter().map(|code| (code.name().into(), code.about().english)));
     keys
 }

@@ -118,10 +118,14 @@ fn show(request: &Request) -> ExitCode {
         let (new, count) = (entries[printed..].to_vec(), entries.len());
         // With `--follow`, late entries are printed when they arrive.
         let mut new = if printed == 0 { event_log::in_order(new) } else { new };
+        formatter.learn_helpers(&new);
         for entry in &mut new {
             mask.apply_to(entry);
             let text = formatter.format(entry);
-            if matches(request, entry, &text) {
+            let is_hidden = formatter
+                .helper_of(entry)
+                .is_some_and(|id| !request.is_json && !request.words.contains(&id.to_lowercase()));
+            if !is_hidden && matches(request, entry, &text) {
                 out(&if request.is_json { entry.to_line() } else { line(entry, &text) });
             }
         }

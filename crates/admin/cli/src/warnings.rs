@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use admin::warnings::{self, Listing};
 use serde_json::json;
-use status::silenced::{Scope, Topic};
+use snapshot::{Code, Scope};
 
 use crate::definition::{Command, Form, JSON, Opt};
 use crate::operation::run;
@@ -81,7 +81,7 @@ fn to_json(listing: &Listing) -> serde_json::Value {
 
 fn notes() -> String {
     let mut text = NOTES.to_string();
-    for topic in Topic::ALL {
+    for topic in Code::SILENCEABLE {
         let subject = match topic.scope() {
             Scope::Cluster => "",
             Scope::Node => "[:NODE]",
@@ -93,10 +93,11 @@ fn notes() -> String {
 }
 
 fn text(listing: &Listing) -> String {
-    let active = listing.active.iter().map(|(key, text)| {
-        (key.as_ref().map_or_else(|| "-".to_string(), ToString::to_string), text.as_str())
-    });
-    let silenced = listing.silenced.iter().map(|key| (key.to_string(), key.topic.about()));
+    let active = listing
+        .active
+        .iter()
+        .map(|(key, text)| (key.as_ref().map_or_else(|| "-".to_string(), ToString::to_string), text.clone()));
+    let silenced = listing.silenced.iter().map(|key| (key.to_string(), key.code.about().english));
     let sections = [("Warnings", active.collect::<Vec<_>>()), ("Silenced", silenced.collect())];
     let width = sections.iter().flat_map(|(_, rows)| rows).map(|(key, _)| key.len()).max().unwrap_or(0);
     let mut out = String::new();
@@ -111,6 +112,5 @@ fn text(listing: &Listing) -> String {
 
 /// The line that warns about a pair without a fencing delay, if this CIB needs it.
 pub(crate) fn fence_race(cib: &xml::Document) -> Option<String> {
-    let warning = snapshot::live::fence_race(cib)?;
-    Some(format!("Warning: {warning}. Next: {}", warning.remedy.as_ref()?))
+    Some(format!("Warning: {}", snapshot::live::fence_race(cib)?.line()))
 }

@@ -1,71 +1,290 @@
-//! Groups the stopped resources by root cause, so that each cause is reported once.
+//! Traces stopped resources and the problems of the health to their root causes, so that each cause is reported once.
 
-use std::fmt;
-
-use simulate::why::{Reason, ReasonKind};
+use base::{Text, text};
+use cib_model::vip::CONSTRAINT_PREFIX;
+use event_log::one_line;
+use health::{Health, Level, Origin, Problem, Reason, Trials, accepted};
+use scheduler::Schedule;
+use simulate::why::{ReasonKind, Roots};
 use status::Remedy;
 
-use crate::{Snapshot, Warning, risks};
+use crate::{Cause, Code, Finding, NodeState, Severity, Snapshot, risks};
 
-/// A reason, and the resources that are stopped because of it. `Display` gives the English text without the remedy.
-#[derive(Debug)]
-pub struct Cause<'a> {
-    pub reason: &'a Reason,
-    pub stopped: Vec<&'a str>,
-    /// The resources that depend on those.
-    pub following: Vec<&'a str>,
+/// One finding for each reason why resources cannot run. One of `found` that has the same cause takes over its resources.
+pub(crate) fn stopped(snapshot: &Snapshot, schedule: &Schedule, found: &mut [Finding]) -> Vec<Finding> {
+    let mut stopped = Vec::new();
+    let mut collections = Vec::new();
+    for (one, around) in snapshot.primitives() {
+        let Some(reason) = &one.reason else { continue };
+        stopped.push((one.id.as_str(), reason));
+        // A constraint may refer to the group or clone, whose reason is that of its first stopped member.
+        collections.extend(around.into_iter().map(|id| (id, reason)));
+    }
+    let all = [stopped.as_slice(), &collections].concat();
+    let root_of = |reason| *risks::first_cause(&all, reason, |it| it.remedy.as_ref());
+
+    let mut roots = Roots::new(schedule);
+    let mut findings: Vec<Finding> = Vec::new();
+    for root in stopped.iter().map(|(_, reason)| root_of(reason)) {
+        if findings.iter().any(|it| it.reason() == Some(&root.kind)) {
+            continue;
+        }
+
+        let mut own = Vec::new();
+        let mut dependents = Vec::new();
+        for (id, reason) in stopped.iter().filter(|it| root_of(&it.1).kind == root.kind) {
+            let list = if std::ptr::eq(root_of(reason), *reason) { &mut own } else { &mut dependents };
+            list.push(id.to_string());
+        }
+
+        // A remedy for only one of several resources would mislead.
+        let fixes_all = |it: &Remedy| own.len() == 1 || own.iter().all(|id| it.resource() != Some(id));
+        let names = own.join(", ");
+        let summary = text!("{names} cannot run", "no es posible ejecutar {names}");
+        let mut finding = Finding {
+            cause: Some(Cause::Scheduler(root.kind.clone())),
+            resources: [&own[..], &dependents].concat(),
+            dependents,
+            is_warning: false,
+            ..Finding::notice(
+                Code::Stopped,
+                own.first().map_or("", String::as_str),
+                summary,
+                root.remedy.clone().filter(fixes_all),
+            )
+        };
+
+        let unpromoted = roots.of(root).filter(|it| it.unpromoted_on.is_some()).map(|it| it.resource);
+        for other in found.iter_mut() {
+            let has_same_remedy = other.remedy.is_some() && other.remedy == root.remedy;
+            let is_root = match (other.code, &root.kind) {
+                (Code::NoQuorum, ReasonKind::NoQuorum { .. })
+                | (Code::Protection, ReasonKind::NoFenceDevices) => true,
+                (Code::Protection, _) => own.iter().all(|id| snapshot.is_failing_device(id)),
+                (Code::Fencing, ReasonKind::WaitsForFencing { node, .. }) => other.subject == *node,
+                (Code::Displaced, _) => unpromoted.as_ref() == Some(&other.subject),
+                _ => has_same_remedy,
+            };
+            if other.severity < Severity::Serious {
+                other.is_repeat |= has_same_remedy;
+            } else if is_root {
+                other.resources.extend_from_slice(&finding.resources);
+                other.dependents.extend(finding.resources.iter().filter(|_| unpromoted.is_some()).cloned());
+                finding.is_repeat = true;
+            }
+        }
+        findings.push(finding);
+    }
+    findings
 }
 
-impl Cause<'_> {
-    /// The remedy, unless it would fix only one of several resources.
-    pub fn remedy(&self) -> Option<&Remedy> {
-        self.reason.remedy.as_ref().filter(|remedy| {
-            self.stopped.len() == 1 || remedy.resource().is_none_or(|id| !self.stopped.contains(&id))
-        })
+/// Removes the finding that a failure has displaced a resource, if another one says that its agent is missing there.
+pub(crate) fn drop_consequences(found: &mut Vec<Finding>) {
+    let missing = found.iter().filter(|it| it.code == Code::AgentMissing);
+    let cleanups: Vec<_> = missing.map(|it| Some(Remedy::CleanUpResource(it.subject.clone()))).collect();
+    found.retain(|it| it.code != Code::Displaced || !cleanups.contains(&it.remedy));
+}
+
+/// Names the failed check in place of the constraint through which it bans a virtual IP.
+pub(crate) fn name_check(finding: &mut Finding, health: &Health) {
+    if let Some(ReasonKind::Location { constraint, .. }) = finding.reason()
+        && constraint.starts_with(CONSTRAINT_PREFIX)
+        && let Some(check) = health.problems_of(&finding.subject).find(|it| it.is_failed_check())
+    {
+        finding.cause = Some(Cause::Reported(check.describe()));
+        finding.remedy = remedy(check);
+        finding.is_repeat |= finding.code != Code::Stopped;
     }
 }
 
-impl fmt::Display for Cause<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} cannot run: {}", self.stopped.join(", "), self.reason)?;
-        if !self.following.is_empty() {
-            write!(f, ". Also stopped as a result: {}", self.following.join(", "))?;
+/// Gives each problem to the finding that explains it, which is a new one if there is none. Returns the problems with the
+/// explanation and the remedy that an incident records, and with symptoms after their causes.
+pub(crate) fn explain(
+    snapshot: &Snapshot,
+    problems: &[Problem],
+    trials: &Trials<'_>,
+    findings: &mut Vec<Finding>,
+) -> Vec<Problem> {
+    let known = findings.len();
+    let mut causes = Vec::new();
+    let mut symptoms = Vec::new();
+    for problem in problems {
+        let index = findings.iter().position(|it| explains(it, problem, snapshot)).unwrap_or(findings.len());
+        if index == findings.len() {
+            findings.push(of_problem(problem, snapshot, trials));
         }
-        Ok(())
+
+        let finding = &mut findings[index];
+        finding.severity = finding.severity.max(severity(problem));
+        finding.is_repeat = false;
+        finding.problems.push(problem.clone());
+        finding.resources.extend(problem.resource.clone().filter(|id| !finding.resources.contains(id)));
+
+        let says_more = finding.cause.is_some()
+            && finding.code != Code::Fencing
+            && (index < known || problem.detail.is_none());
+        let is_symptom = problem.resource.as_ref().is_some_and(|id| finding.dependents.contains(id));
+        let list = if is_symptom { &mut symptoms } else { &mut causes };
+        list.push(Problem {
+            explanation: says_more.then(|| finding.to_string()),
+            remedy: finding.remedy.as_ref().map(Remedy::to_string),
+            ..problem.clone()
+        });
+    }
+
+    for finding in findings.iter_mut().skip(known) {
+        if let [first, others @ ..] = &finding.resources[..]
+            && *first == finding.subject
+            && !others.is_empty()
+        {
+            let summary = &finding.summary;
+            let others = Text::list(others);
+            finding.summary = text!("{summary} (likewise {others})", "{summary:#} (también {others:#})");
+        }
+    }
+    [causes, symptoms].concat()
+}
+
+fn explains(finding: &Finding, problem: &Problem, snapshot: &Snapshot) -> bool {
+    let has_resource = || {
+        let Some(id) = &problem.resource else { return false };
+        let owner = snapshot.health.primitives.get(id).map(|it| &it.owner);
+        finding.subject == *id || owner == Some(&finding.subject) || finding.resources.contains(id)
+    };
+    let has_node = problem.node.as_ref() == Some(&finding.subject);
+    let is_serious = finding.severity >= Severity::Serious;
+    let first = finding.problems.first();
+
+    match (finding.code, &problem.reason) {
+        (Code::NoQuorum, Reason::NoQuorum | Reason::NoDc | Reason::Unconfirmed | Reason::NodeOffline)
+        | (Code::MaintenanceMode, Reason::Unmonitored)
+        | (Code::QuorumDevice | Code::LastVote, Reason::LastVote) => true,
+        (Code::Fencing, Reason::NodeUnclean | Reason::Unconfirmed) => has_node,
+        (Code::Protection, Reason::Unfenceable) => is_serious,
+        (Code::Protection, Reason::FenceDeviceFailed) => {
+            problem.resource.as_ref().is_some_and(|id| snapshot.is_failing_device(id))
+        }
+        (Code::Stopped, Reason::NotRunning | Reason::FenceDeviceFailed) => {
+            !finding.is_repeat && problem.resource.as_ref().is_some_and(|id| finding.resources.contains(id))
+        }
+        (Code::Blocked, Reason::Unconfirmed) | (Code::Unmanaged, Reason::NoFailover) => has_resource(),
+        (Code::NoSurvivor, Reason::NoFailover) if finding.is_warning => has_resource(),
+        (_, Reason::NotRunning | Reason::NoPrimary) if finding.is_warning => is_serious && has_resource(),
+        (_, Reason::NoFailover | Reason::MissingInstances { .. } | Reason::LastVote)
+            if first.is_some_and(Problem::is_missing_node) =>
+        {
+            problem.origin == Origin::Expected && problem.detail.is_none()
+        }
+        // Both ends of a link report it.
+        (_, Reason::LinkDown { link, peer }) => {
+            first.zip(problem.node.clone()).is_some_and(|(first, node)| {
+                finding.subject == *peer && first.reason == Reason::LinkDown { link: *link, peer: node }
+            })
+        }
+        // A standby or a move affects many resources alike.
+        _ if finding.is_warning || (problem.origin == Origin::Fault && !problem.is_failed_check()) => false,
+        _ => first.is_some_and(|it| *it == Problem { resource: it.resource.clone(), ..problem.clone() }),
     }
 }
 
-impl Snapshot {
-    /// Whether this reason only repeats the warning that the partition has no quorum.
-    pub fn is_lack_of_quorum(&self, reason: &Reason) -> bool {
-        !self.has_quorum && matches!(reason.kind, ReasonKind::NoQuorum { .. })
+fn severity(problem: &Problem) -> Severity {
+    match (problem.level, problem.origin) {
+        (Level::Down, _) | (Level::Unknown, Origin::Fault) => Severity::Down,
+        (Level::Unknown, _) => Severity::Unknown,
+        _ => Severity::Degraded,
+    }
+}
+
+fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Finding {
+    let code = match accepted::key(problem) {
+        Some(key) => key.code,
+        None if problem.reason == Reason::NodeUnclean => Code::Fencing,
+        None if problem.level == Level::Unknown => Code::Unknown,
+        None => Code::Down,
+    };
+    let subject = problem.resource.as_deref().or(problem.node.as_deref()).unwrap_or_default();
+    let mut finding = Finding {
+        cause: problem.detail.as_ref().map(|detail| Cause::Reported(one_line(detail).into())),
+        is_warning: false,
+        ..Finding::notice(code, subject, problem.summary(), remedy(problem))
+    };
+
+    let lacks_node = matches!(problem.reason, Reason::NoFailover | Reason::MissingInstances { .. })
+        && problem.detail.is_none();
+    let standby = snapshot.nodes.iter().find(|it| it.state == NodeState::Standby).map(|it| &it.name);
+    if let Some(node) = standby.filter(|_| lacks_node && problem.origin == Origin::Expected) {
+        finding.cause = Some(Cause::Reported(text!("{node} is in standby", "{node} está en standby")));
+        finding.remedy = Some(Remedy::EndStandby(node.clone()));
+    } else if lacks_node && let Some(reason) = failover_obstacle(problem, &snapshot.health, trials) {
+        finding.cause = Some(Cause::Scheduler(reason.kind));
+        finding.remedy = reason.remedy.or(finding.remedy);
+    } else if problem.reason == Reason::NotRunning
+        && snapshot.resource(subject).is_some_and(|it| !it.is_managed && !snapshot.is_maintenance)
+    {
+        finding.remedy = Some(Remedy::ManageResource(subject.into()));
     }
 
-    /// The stopped resources, grouped by root cause.
-    pub fn causes(&self) -> Vec<Cause<'_>> {
-        let (mut stopped, mut collections) = (Vec::new(), Vec::new());
-        for (one, around) in self.primitives() {
-            let Some(reason) = &one.reason else { continue };
-            stopped.push((one.id.as_str(), reason));
-            // A constraint may refer to the group or clone, whose reason is that of its first stopped member.
-            collections.extend(around.into_iter().map(|id| (id, reason)));
-        }
-        let all = [stopped.as_slice(), &collections].concat();
-        let mut causes: Vec<Cause<'_>> = Vec::new();
-        for (id, reason) in &stopped {
-            let first = *risks::first_cause(&all, reason, |reason| reason.remedy.as_ref());
-            let at = causes.iter().position(|known| known.reason.kind == first.kind).unwrap_or_else(|| {
-                causes.push(Cause { reason: first, stopped: Vec::new(), following: Vec::new() });
-                causes.len() - 1
-            });
-            let is_own = std::ptr::eq(first, *reason);
-            if is_own { causes[at].stopped.push(id) } else { causes[at].following.push(id) }
-        }
-        causes
+    // A cleanup would erase the failure for which the node is being fenced.
+    if problem.resource.is_some()
+        && snapshot
+            .health
+            .problems
+            .iter()
+            .any(|it| it.reason == Reason::NodeUnclean && it.node == problem.node)
+    {
+        finding.remedy = Some(Remedy::ExplainResource(subject.into()));
     }
+    finding
+}
 
-    /// Whether the reason of a stopped resource already leads to this warning's remedy.
-    pub fn is_repeated(&self, warning: &Warning) -> bool {
-        warning.remedy.is_some() && self.causes().iter().any(|cause| cause.reason.remedy == warning.remedy)
-    }
+fn failover_obstacle(
+    problem: &Problem,
+    health: &Health,
+    trials: &Trials<'_>,
+) -> Option<simulate::why::Reason> {
+    let id = problem.resource.as_ref().filter(|_| problem.reason == Reason::NoFailover)?;
+    let service = health.primitives.get(id).filter(|it| !it.is_promotable)?;
+    simulate::why::obstacle(&trials.without(service.place.nodes.first()?)?.schedule, id)
+}
+
+/// The remedy for a problem that neither the scheduler nor a warning explains.
+fn remedy(problem: &Problem) -> Option<Remedy> {
+    let node = problem.node.as_deref().unwrap_or_default();
+    let is_fault = problem.origin == Origin::Fault;
+    Some(match (&problem.reason, problem.resource.clone()) {
+        (Reason::CheckFailed { since_ms: None }, _) => Remedy::Manual(text!(
+            "check the network of {node}; relevo vip shows its faults",
+            "revise la red de {node}; relevo vip muestra sus fallos"
+        )),
+        (Reason::CheckFailed { .. }, _) => {
+            Remedy::Manual(text!("repair the service on {node}", "repare el servicio en {node}"))
+        }
+        (Reason::MayRunTwice, _) => Remedy::Manual(text!(
+            "repair the cluster network, or power off one of the nodes",
+            "repare la red del clúster o apague uno de los nodos"
+        )),
+        (Reason::Flapping { .. }, Some(id)) => Remedy::ShowEvents(id),
+        (Reason::FenceDeviceFailed, Some(id)) => Remedy::RecheckFenceDevice(id),
+        (_, Some(id)) if is_fault && problem.detail.is_some() && !node.is_empty() => {
+            Remedy::CleanUpResource(id)
+        }
+        (_, Some(id)) => Remedy::ExplainResource(id),
+        (Reason::NodeOffline, _) if is_fault => Remedy::Manual(text!(
+            "check {node} and its network; if it is to stay away: relevo warnings silence node:{node}",
+            "revise {node} y su red; si va a seguir ausente: relevo warnings silence node:{node}"
+        )),
+        (Reason::NodeOffline, _) => Remedy::StartNode(node.into()),
+        (Reason::NodeUnclean, _) if problem.detail.is_some() => Remedy::FenceNode(node.into()),
+        (Reason::NodeUnhealthy, _) => Remedy::ShowAttributes,
+        (Reason::NoQuorum | Reason::LastVote, _) => Remedy::ShowQuorum,
+        (Reason::LinkDown { peer, .. }, _) => Remedy::Manual(text!(
+            "check the cables and switches between {node} and {peer}",
+            "revise los cables y conmutadores entre {node} y {peer}"
+        )),
+        (Reason::DiskFull { path }, _) => {
+            Remedy::Manual(text!("free some space in {path} on {node}", "libere espacio en {path} de {node}"))
+        }
+        (Reason::Unreadable, _) => return None,
+        _ => Remedy::ShowMembers,
+    })
 }

@@ -3,7 +3,7 @@
 use base::{OcfExit, OpStatus, Task};
 use cib_model::status::Record;
 use event_log::incident::FenceCause;
-use event_log::{Effect, Entry, Event as Logged, Formatter};
+use event_log::{Entry, Event as Logged, Formatter};
 use scheduler::ClusterState;
 use serde::Serialize;
 use status::fencing::{FenceState, Known};
@@ -53,6 +53,10 @@ pub enum EventKind {
         resource: String,
         is_promoted: bool,
     },
+    /// A check of a virtual IP has failed, or passes again.
+    Check {
+        resource: String,
+    },
     /// A transient node attribute has changed, and resource operations followed.
     Attribute {
         name: String,
@@ -100,9 +104,9 @@ pub(crate) fn all(cluster: &ClusterState, fencing: &Known, log_entries: &[Entry]
         let is_going_on = |event: &Event| matches!(event.what, EventKind::Fencing { is_pending: true, .. });
         found.retain(|event| event.at_s < first.at_ms / 1_000 || is_going_on(event));
     }
-    let mut formatter = Formatter::default();
+    let mut formatter = Formatter::for_log(log_entries);
     let mut kept: Vec<Event> =
-        log_entries.iter().filter_map(|entry| of_entry(entry, &formatter.track(entry))).collect();
+        log_entries.iter().filter_map(|entry| of_entry(entry, &mut formatter)).collect();
     // Newest first, even within one second.
     kept.reverse();
     kept.append(&mut found);
@@ -111,7 +115,12 @@ pub(crate) fn all(cluster: &ClusterState, fencing: &Known, log_entries: &[Entry]
     kept
 }
 
-pub(crate) fn of_entry(entry: &Entry, effect: &Effect) -> Option<Event> {
+pub(crate) fn of_entry(entry: &Entry, formatter: &mut Formatter) -> Option<Event> {
+    let effect = formatter.track(entry);
+    if formatter.helper_of(entry).is_some() {
+        return None;
+    }
+
     let of_node = |node: &String, change, noticed_after_ms| {
         Some((node.clone(), EventKind::Node { change, noticed_after_ms }, None))
     };
@@ -135,6 +144,9 @@ pub(crate) fn of_entry(entry: &Entry, effect: &Effect) -> Option<Event> {
             EventKind::Attribute { name: name.clone(), from: from.clone(), to: to.clone() },
             None,
         )),
+        Logged::Check { resource, node, failure } => {
+            Some((node.clone(), EventKind::Check { resource: resource.clone() }, failure.clone()))
+        }
         Logged::Quorum { has } => Some((String::new(), EventKind::Quorum { has: *has }, None)),
         Logged::Fenced { node, action, by, failure } => {
             let what = EventKind::Fencing { action: action.clone(), by: Some(by.clone()), is_pending: false };

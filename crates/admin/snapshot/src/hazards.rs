@@ -1,5 +1,6 @@
 //! Settings of Corosync, SBD, the quorum device and DLM that look harmless until a node fails.
 
+use base::{Text, text};
 use cib_model::ClusterOptions;
 use cib_model::renamed::Conflict;
 use cib_model::resource::{Kind, Resource};
@@ -9,7 +10,7 @@ use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
 use scheduler::ClusterState;
 use status::Remedy;
 
-use crate::RingSettings;
+use crate::{Code, Finding, RingSettings};
 
 /// The fence agent that writes to SBD disks.
 pub const DISK_AGENT: &str = "fence_sbd";
@@ -17,63 +18,8 @@ pub const DISK_AGENT: &str = "fence_sbd";
 pub const FAST_TOKEN_MS: u64 = 150;
 const WAIT: &str = "stonith-watchdog-timeout";
 
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Hazard {
-    #[error("{node} has no watchdog {path}, so SBD cannot guarantee its reset")]
-    NoWatchdog { node: String, path: String },
-    #[error("{node} cannot see the SBD disk {path}")]
-    NoDisk { node: String, path: String },
-    #[error(
-        "SBD_WATCHDOG_TIMEOUT on {node} is not a time of at least a second, so SBD cannot guarantee its reset"
-    )]
-    NoTimeout { node: String },
-    #[error("SBD settings differ between the nodes ({setting}): {values}")]
-    Differs { setting: &'static str, values: String },
-    #[error(
-        "{WAIT} ({wait_s} s) is less than twice the watchdog timeout ({watchdog_s} s), so a resource could run twice"
-    )]
-    ShortWait { wait_s: u64, watchdog_s: u64 },
-    #[error(
-        "{WAIT} is set, but a node that sees its SBD disk does not reset itself, so a resource could run twice"
-    )]
-    WaitWithDisks,
-    #[error(
-        "msgwait ({msgwait_s} s) on the SBD disks is less than twice the watchdog timeout ({watchdog_s} s), so a \
-         resource could run twice"
-    )]
-    ShortMsgwait { msgwait_s: u64, watchdog_s: u64 },
-    #[error(
-        "stonith-timeout ({timeout_s} s) does not exceed msgwait ({msgwait_s} s), so fencing with SBD will fail"
-    )]
-    ShortFencingTimeout { timeout_s: u64, msgwait_s: u64 },
-    #[error(
-        "power_timeout ({timeout_s} s) of {device} does not exceed msgwait ({msgwait_s} s), so fencing with SBD \
-         will fail"
-    )]
-    ShortAgentTimeout { device: String, timeout_s: u64, msgwait_s: u64 },
-    #[error(
-        "sync_timeout ({sync_s} s) of the quorum device is not shorter than the watchdog timeout ({watchdog_s} s), \
-         so SBD could reset healthy nodes"
-    )]
-    LongDeviceSync { sync_s: u64, watchdog_s: u64 },
-    #[error("With two nodes and neither a disk nor a quorum device, SBD resets both nodes when one fails")]
-    DisklessPair,
-    #[error("{resource} runs DLM, which neither starts nor recovers without fencing")]
-    DlmWithoutFencing { resource: String },
-    #[error("corosync.conf has both two_node and a quorum device, so Corosync will not start again")]
-    TwoNodeWithDevice,
-    #[error("With fencing and a token timeout of {token_ms} ms, a brief stall gets a healthy node fenced")]
-    ShortToken { token_ms: u64 },
-    #[error(
-        "With wait_for_all: 0 in corosync.conf, a node that boots without contact to its peer takes over, so it can fence a \
-         healthy node or use outdated data"
-    )]
-    StartsAlone,
-    #[error(
-        "{}={} contradicts {}={}, which is the same property; the safer value, {}, applies",
-        .0.former, .0.former_value, .0.current, .0.current_value, .0.in_effect
-    )]
-    NamesDisagree(Conflict),
+fn hazard(summary: Text, remedy: Remedy) -> Finding {
+    Finding::serious(Code::FencingSetup, "", summary, remedy)
 }
 
 /// A node, and its SBD settings; `None` if it is known not to use SBD.
@@ -90,13 +36,18 @@ pub fn published(cluster: &ClusterState) -> Vec<NodeSbd> {
 }
 
 /// All hazards, each with its fix.
-pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSbd]) -> Vec<(Hazard, Remedy)> {
+pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSbd]) -> Vec<Finding> {
     let states = || nodes.iter().filter_map(|(node, state)| Some((node, state.as_ref()?)));
     let mut found: Vec<_> = states().flat_map(|(node, state)| missing_devices(node, state)).collect();
     // With disks, their header has the timeout.
     let lacks_timeout = |state: &SbdState| state.timeout_s == 0 && state.disks.is_empty();
     for (node, _) in states().filter(|(_, state)| lacks_timeout(state)) {
-        found.push((Hazard::NoTimeout { node: node.clone() }, Remedy::ShowSbd));
+        let summary = text!(
+            "SBD_WATCHDOG_TIMEOUT on {node} is not a time of at least a second, so SBD cannot guarantee its reset",
+            "SBD_WATCHDOG_TIMEOUT en {node} no es un tiempo de al menos un segundo, por lo que SBD no \
+             puede garantizar su reinicio"
+        );
+        found.push(hazard(summary, Remedy::ShowSbd));
     }
     found.extend(differences(nodes));
     let usable = states().filter(|(_, state)| !lacks_timeout(state));
@@ -109,7 +60,11 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
     found.extend(dlm(cluster));
     found.extend(conflicts(&cluster.config.options.values));
     if ring.is_some_and(|ring| ring.is_two_node && ring.device.is_some()) {
-        found.push((Hazard::TwoNodeWithDevice, Remedy::RemoveTwoNode));
+        let summary = text!(
+            "corosync.conf has both two_node and a quorum device, so Corosync will not start again",
+            "corosync.conf tiene two_node y un dispositivo de quórum: Corosync no volverá a iniciarse"
+        );
+        found.push(hazard(summary, Remedy::RemoveTwoNode));
     }
     if cluster.config.options.fencing_enabled {
         found.extend(ring.and_then(short_token));
@@ -117,9 +72,27 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
     if ring.is_some_and(|ring| ring.is_two_node && ring.skips_wait_for_all)
         && (cluster.config.options.fencing_enabled || Resource::all(&cluster.config.cib).any(may_hold_data))
     {
-        found.push((Hazard::StartsAlone, Remedy::Protect));
+        let summary = text!(
+            "With wait_for_all: 0 in corosync.conf, a node that boots without contact to its peer takes \
+             over, so it can fence a healthy node or use outdated data",
+            "Con wait_for_all: 0 en corosync.conf, un nodo que arranca sin contacto con el otro toma el \
+             control: puede aplicar fencing a un nodo sano o usar datos obsoletos"
+        );
+        found.push(hazard(summary, Remedy::Protect));
     }
     found
+}
+
+/// A pair that has nothing to lose by starting alone, but whose addresses stay down if only one node returns after a power cut.
+pub(crate) fn waits_needlessly(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> {
+    let cib = &cluster.config.cib;
+    let waits = ring.is_two_node && !ring.skips_wait_for_all && !cluster.config.options.fencing_enabled;
+    let summary = text!(
+        "With wait_for_all, a node that boots while its peer is down does not take the virtual IPs",
+        "Con wait_for_all, un nodo que arranca mientras el otro está caído no toma las IP virtuales"
+    );
+    (waits && !cib_model::vip::all(cib).is_empty() && !Resource::all(cib).any(may_hold_data))
+        .then(|| Finding::notice(Code::WaitForAll, "", summary, Remedy::SkipWaitForAll))
 }
 
 /// Whether each node of a pair may fence the other when they lose contact.
@@ -139,29 +112,46 @@ fn may_hold_data(resource: Resource<'_>) -> bool {
 }
 
 /// The hazard that fencing has with this token timeout, if any.
-pub fn short_token(ring: &RingSettings) -> Option<(Hazard, Remedy)> {
+pub fn short_token(ring: &RingSettings) -> Option<Finding> {
     let token_ms = ring.token_ms;
-    (token_ms <= FAST_TOKEN_MS).then_some((Hazard::ShortToken { token_ms }, Remedy::ResetTokenTimeout))
+    let summary = text!(
+        "With fencing and a token timeout of {token_ms} ms, a brief stall gets a healthy node fenced",
+        "Con fencing y un timeout de token de {token_ms} ms, una pausa breve provoca el fencing de un nodo sano"
+    );
+    (token_ms <= FAST_TOKEN_MS).then(|| hazard(summary, Remedy::ResetTokenTimeout))
 }
 
 /// The renamed properties whose two names disagree. Setting either name sets both.
-pub fn conflicts(options: &ClusterOptions) -> impl Iterator<Item = (Hazard, Remedy)> {
+pub fn conflicts(options: &ClusterOptions) -> impl Iterator<Item = Finding> {
     options.conflicts().iter().map(|conflict| {
-        let remedy = Remedy::UnifyProperty { name: conflict.former, value: conflict.in_effect.clone() };
-        (Hazard::NamesDisagree(conflict.clone()), remedy)
+        let Conflict { former, former_value, current, current_value, in_effect } = conflict;
+        let summary = text!(
+            "{former}={former_value} contradicts {current}={current_value}, which is the same property; \
+             the safer value, {in_effect}, applies",
+            "{former}={former_value} contradice {current}={current_value}, que es la misma propiedad; \
+             se aplica el valor más seguro, {in_effect}"
+        );
+        hazard(summary, Remedy::UnifyProperty { name: former, value: in_effect.clone() })
     })
 }
 
-fn missing_devices(node: &str, state: &SbdState) -> Vec<(Hazard, Remedy)> {
-    let one = |path: &String| match *path == state.watchdog {
-        true => (Hazard::NoWatchdog { node: node.into(), path: path.clone() }, Remedy::ListWatchdogs),
-        false => (Hazard::NoDisk { node: node.into(), path: path.clone() }, Remedy::ShowDisk(path.clone())),
+fn missing_devices(node: &str, state: &SbdState) -> Vec<Finding> {
+    let one = |path: &String| {
+        if *path == state.watchdog {
+            let summary = text!(
+                "{node} has no watchdog {path}, so SBD cannot guarantee its reset",
+                "{node} no tiene el watchdog {path}, por lo que SBD no puede garantizar su reinicio"
+            );
+            return hazard(summary, Remedy::ListWatchdogs);
+        }
+        let summary = text!("{node} cannot see the SBD disk {path}", "{node} no ve el disco de SBD {path}");
+        hazard(summary, Remedy::ShowDisk(path.clone()))
     };
     state.missing.iter().map(one).collect()
 }
 
 /// The first setting that differs. The path of a disk may differ, and its header overrides the timeout in the settings.
-fn differences(nodes: &[NodeSbd]) -> Option<(Hazard, Remedy)> {
+fn differences(nodes: &[NodeSbd]) -> Option<Finding> {
     type Value = fn(Option<&SbdState>) -> Option<String>;
     let settings: [(&str, Value); 3] = [
         ("sbd.service", |state| Some(if state.is_some() { "enabled" } else { "disabled" }.into())),
@@ -180,7 +170,12 @@ fn differences(nodes: &[NodeSbd]) -> Option<(Hazard, Remedy)> {
             nodes.iter().filter_map(|(node, state)| Some((node, value(state.as_ref())?))).collect();
         let differs = all.iter().zip(all.iter().skip(1)).any(|(one, next)| one.1 != next.1);
         let values: Vec<String> = all.iter().map(|(node, value)| format!("{value} on {node}")).collect();
-        differs.then(|| (Hazard::Differs { setting, values: values.join(", ") }, Remedy::ShowSbd))
+        let values = values.join(", ");
+        let summary = text!(
+            "SBD settings differ between the nodes ({setting}): {values}",
+            "La configuración de SBD difiere entre los nodos ({setting}): {values}"
+        );
+        differs.then(|| hazard(summary, Remedy::ShowSbd))
     })
 }
 
@@ -202,52 +197,87 @@ pub fn fencing_timeout_s(cluster: &ClusterState) -> u64 {
     time_s(cluster, "stonith-timeout").unwrap_or(DEFAULT_S)
 }
 
-fn without_disks(
-    cluster: &ClusterState,
-    ring: Option<&RingSettings>,
-    watchdog_s: u64,
-) -> Vec<(Hazard, Remedy)> {
+fn without_disks(cluster: &ClusterState, ring: Option<&RingSettings>, watchdog_s: u64) -> Vec<Finding> {
     let mut found = Vec::new();
     if let Some(wait_s) = wait_s(cluster).filter(|wait_s| *wait_s < watchdog_s.saturating_mul(2)) {
         let remedy = Remedy::SetTimeout { name: WAIT, seconds: watchdog_s.saturating_mul(2) };
-        found.push((Hazard::ShortWait { wait_s, watchdog_s }, remedy));
+        let summary = text!(
+            "{WAIT} ({wait_s} s) is less than twice the watchdog timeout ({watchdog_s} s), so a \
+             resource could run twice",
+            "stonith-watchdog-timeout ({wait_s} s) es menor que el doble del timeout del watchdog \
+             ({watchdog_s} s): un recurso podría ejecutarse dos veces"
+        );
+        found.push(hazard(summary, remedy));
     }
     match ring.map(|ring| (ring.device, ring.is_two_node)) {
         Some((Some(device), _)) if device.sync_timeout_ms >= watchdog_s.saturating_mul(1_000) => {
-            let hazard = Hazard::LongDeviceSync { sync_s: device.sync_timeout_ms / 1_000, watchdog_s };
-            found.push((hazard, Remedy::SetSbdTimeout(device.min_watchdog_s())));
+            let sync_s = device.sync_timeout_ms / 1_000;
+            let summary = text!(
+                "sync_timeout ({sync_s} s) of the quorum device is not shorter than the watchdog timeout \
+             ({watchdog_s} s), so SBD could reset healthy nodes",
+                "sync_timeout ({sync_s} s) del dispositivo de quórum no es menor que el timeout del \
+             watchdog ({watchdog_s} s): SBD podría reiniciar nodos sanos"
+            );
+            found.push(hazard(summary, Remedy::SetSbdTimeout(device.min_watchdog_s())));
         }
-        Some((None, true)) => found.push((Hazard::DisklessPair, Remedy::ProtectWithWitness)),
+        Some((None, true)) => {
+            let summary = text!(
+                "With two nodes and neither a disk nor a quorum device, SBD resets both nodes when one fails",
+                "Con dos nodos y sin disco ni dispositivo de quórum, SBD reinicia ambos si uno falla"
+            );
+            found.push(hazard(summary, Remedy::ProtectWithWitness));
+        }
         _ => {}
     }
     found
 }
 
-fn with_disks(cluster: &ClusterState, state: &SbdState) -> Vec<(Hazard, Remedy)> {
+fn with_disks(cluster: &ClusterState, state: &SbdState) -> Vec<Finding> {
     let mut found = Vec::new();
     if wait_s(cluster).is_some() {
-        found.push((Hazard::WaitWithDisks, Remedy::SetTimeout { name: WAIT, seconds: 0 }));
+        let summary = text!(
+            "{WAIT} is set, but a node that sees its SBD disk does not reset itself, so a resource could run twice",
+            "stonith-watchdog-timeout está definido, pero un nodo que ve su disco de SBD no se reinicia \
+             a sí mismo: un recurso podría ejecutarse dos veces"
+        );
+        found.push(hazard(summary, Remedy::SetTimeout { name: WAIT, seconds: 0 }));
     }
     let (Some(msgwait_s), watchdog_s) = (state.msgwait_s, state.timeout_s) else { return found };
     let twice_s = watchdog_s.saturating_mul(2);
     if msgwait_s < twice_s {
         let remedy = Remedy::SetUpSbdDisks { watchdog_s, msgwait_s: twice_s };
-        found.push((Hazard::ShortMsgwait { msgwait_s, watchdog_s }, remedy));
+        let summary = text!(
+            "msgwait ({msgwait_s} s) on the SBD disks is less than twice the watchdog timeout \
+             ({watchdog_s} s), so a resource could run twice",
+            "msgwait ({msgwait_s} s) de los discos de SBD es menor que el doble del timeout del \
+             watchdog ({watchdog_s} s): un recurso podría ejecutarse dos veces"
+        );
+        found.push(hazard(summary, remedy));
     }
     let (enough_s, timeout_s) = (time_for_msgwait_s(msgwait_s), fencing_timeout_s(cluster));
     let devices =
         || Resource::all(&cluster.config.cib).filter(|resource| resource.agent().kind == DISK_AGENT);
     if timeout_s <= msgwait_s && devices().all(|device| device.parameter("pcmk_reboot_timeout").is_none()) {
         let remedy = Remedy::SetTimeout { name: "stonith-timeout", seconds: enough_s };
-        found.push((Hazard::ShortFencingTimeout { timeout_s, msgwait_s }, remedy));
+        let summary = text!(
+            "stonith-timeout ({timeout_s} s) does not exceed msgwait ({msgwait_s} s), so fencing with SBD will fail",
+            "stonith-timeout ({timeout_s} s) no supera msgwait ({msgwait_s} s): el fencing con SBD fallará"
+        );
+        found.push(hazard(summary, remedy));
     }
     for device in devices() {
         let own = device.parameter("power_timeout").and_then(|text| text.parse().ok());
         // Under Pacemaker the agent has no timeout of its own unless one is set.
         if let Some(timeout_s) = own.filter(|own_s| (1..=msgwait_s).contains(own_s)) {
             let fix = Fix::set(device.id(), "power_timeout", &enough_s.to_string());
-            let hazard = Hazard::ShortAgentTimeout { device: device.id().into(), timeout_s, msgwait_s };
-            found.push((hazard, Remedy::FixFencing(fix)));
+            let device = device.id();
+            let summary = text!(
+                "power_timeout ({timeout_s} s) of {device} does not exceed msgwait ({msgwait_s} s), so \
+             fencing with SBD will fail",
+                "power_timeout ({timeout_s} s) de {device} no supera msgwait ({msgwait_s} s): el fencing \
+             con SBD fallará"
+            );
+            found.push(hazard(summary, Remedy::FixFencing(fix)));
         }
     }
     found
@@ -258,15 +288,20 @@ pub fn time_for_msgwait_s(msgwait_s: u64) -> u64 {
     msgwait_s.saturating_add(msgwait_s / 5).saturating_add(5)
 }
 
-fn dlm(cluster: &ClusterState) -> Option<(Hazard, Remedy)> {
+fn dlm(cluster: &ClusterState) -> Option<Finding> {
     let is_dlm = |resource: &Resource<'_>| {
         resource.agent().to_string() == "ocf:pacemaker:controld"
             && !resource.parameter("allow_stonith_disabled").is_some_and(base::is_true)
     };
     let resource = Resource::all(&cluster.config.cib)
         .filter(|_| !cluster.config.options.fencing_enabled)
-        .find(is_dlm)?;
-    Some((Hazard::DlmWithoutFencing { resource: resource.id().into() }, Remedy::Protect))
+        .find(is_dlm)?
+        .id();
+    let summary = text!(
+        "{resource} runs DLM, which neither starts nor recovers without fencing",
+        "{resource} ejecuta DLM, que no se inicia ni se recupera sin fencing"
+    );
+    Some(hazard(summary, Remedy::Protect))
 }
 
 #[cfg(test)]
@@ -276,7 +311,7 @@ mod tests {
 
     use super::*;
 
-    fn hazards(options: &str, resources: &str, quorum: &str, nodes: &[&str]) -> Vec<Hazard> {
+    fn hazards(options: &str, resources: &str, quorum: &str, nodes: &[&str]) -> Vec<Finding> {
         let pair = |(name, value)| format!("<nvpair id='{name}' name='{name}' value='{value}'/>");
         let options: String = options.split(' ').filter_map(|text| text.split_once('=')).map(pair).collect();
         let cib = format!(
@@ -290,7 +325,13 @@ mod tests {
             .zip(1..)
             .map(|(text, number)| (format!("n{number}"), SbdState::parse(text)))
             .collect();
-        find(&cluster, Some(&ring), &nodes).into_iter().map(|(hazard, _)| hazard).collect()
+        find(&cluster, Some(&ring), &nodes)
+    }
+
+    #[track_caller]
+    fn assert_are(found: &[Finding], beginnings: &[&str]) {
+        let is_alike = found.iter().zip(beginnings).all(|(it, words)| it.to_string().starts_with(words));
+        assert!(is_alike && found.len() == beginnings.len(), "{found:#?}");
     }
 
     const DISKLESS: &str = "watchdog=/dev/watchdog;timeout=10";
@@ -309,13 +350,9 @@ mod tests {
     #[test]
     fn missing_devices_and_differences_name_the_node() {
         let blind = format!("{DISK};missing=/dev/watchdog;missing=/dev/a");
-        let (node, path) = ("n2".to_string(), "/dev/a".to_string());
-        assert_eq!(
-            hazards("", "", "", &[DISK, &blind]),
-            [
-                Hazard::NoWatchdog { node: node.clone(), path: "/dev/watchdog".into() },
-                Hazard::NoDisk { node, path }
-            ]
+        assert_are(
+            &hazards("", "", "", &[DISK, &blind]),
+            &["n2 has no watchdog /dev/watchdog", "n2 cannot see the SBD disk /dev/a"],
         );
         for (other, expected) in [
             ("", "(sbd.service): enabled on n1, disabled on n2"),
@@ -330,53 +367,53 @@ mod tests {
     /// The order of the timeouts is that of sbd(8).
     #[test]
     fn timeouts_in_the_wrong_order() {
-        assert_eq!(
-            hazards("fencing-watchdog-timeout=10s", "", "device {\nmodel: net\n}", &[DISKLESS]),
-            [
-                Hazard::ShortWait { wait_s: 10, watchdog_s: 10 },
-                Hazard::LongDeviceSync { sync_s: 30, watchdog_s: 10 }
-            ]
+        assert_are(
+            &hazards("fencing-watchdog-timeout=10s", "", "device {\nmodel: net\n}", &[DISKLESS]),
+            &[
+                "stonith-watchdog-timeout (10 s) is less than twice the watchdog timeout (10 s)",
+                "sync_timeout (30 s)",
+            ],
         );
         let device = "<primitive id='disk' class='stonith' type='fence_sbd'><instance_attributes id='i'>\
             <nvpair id='t' name='power_timeout' value='30'/></instance_attributes></primitive>";
-        assert_eq!(
-            hazards(&format!("{WAIT}=40 stonith-timeout=30"), device, "", &[&DISK.replace("=40", "=30")]),
-            [
-                Hazard::WaitWithDisks,
-                Hazard::ShortMsgwait { msgwait_s: 30, watchdog_s: 20 },
-                Hazard::ShortFencingTimeout { timeout_s: 30, msgwait_s: 30 },
-                Hazard::ShortAgentTimeout { device: "disk".into(), timeout_s: 30, msgwait_s: 30 },
-            ]
+        assert_are(
+            &hazards(&format!("{WAIT}=40 stonith-timeout=30"), device, "", &[&DISK.replace("=40", "=30")]),
+            &[
+                "stonith-watchdog-timeout is set",
+                "msgwait (30 s)",
+                "stonith-timeout (30 s)",
+                "power_timeout (30 s) of disk",
+            ],
         );
     }
 
     #[test]
     fn the_wait_must_be_twice_a_readable_timeout() {
-        assert_eq!(
-            hazards(&format!("{WAIT}=11"), "", "", &[DISKLESS, "watchdog=/dev/w;timeout=0"]),
-            [Hazard::NoTimeout { node: "n2".into() }, Hazard::ShortWait { wait_s: 11, watchdog_s: 10 }]
+        assert_are(
+            &hazards(&format!("{WAIT}=11"), "", "", &[DISKLESS, "watchdog=/dev/w;timeout=0"]),
+            &[
+                "SBD_WATCHDOG_TIMEOUT on n2",
+                "stonith-watchdog-timeout (11 s) is less than twice the watchdog timeout (10 s)",
+            ],
         );
     }
 
     #[test]
     fn quorum_and_dlm() {
-        assert_eq!(hazards("", "", "two_node: 1", &[DISKLESS, DISKLESS]), [Hazard::DisklessPair]);
-        assert_eq!(hazards("", "", "two_node: 1\ndevice {\nmodel: net\n}", &[]), [Hazard::TwoNodeWithDevice]);
+        assert_are(&hazards("", "", "two_node: 1", &[DISKLESS, DISKLESS]), &["With two nodes and neither"]);
+        assert_are(
+            &hazards("", "", "two_node: 1\ndevice {\nmodel: net\n}", &[]),
+            &["corosync.conf has both"],
+        );
         let dlm =
             "<clone id='c'><primitive id='dlm' class='ocf' provider='pacemaker' type='controld'/></clone>";
         assert_eq!(hazards("", dlm, "", &[]), []);
-        assert_eq!(
-            hazards("stonith-enabled=false", dlm, "", &[]),
-            [Hazard::DlmWithoutFencing { resource: "dlm".into() }]
-        );
+        assert_are(&hazards("stonith-enabled=false", dlm, "", &[]), &["dlm runs DLM"]);
     }
 
     #[test]
     fn two_names_of_a_property_that_disagree() {
         let found = hazards("fencing-enabled=false stonith-enabled=true", "", "", &[]);
-        assert!(
-            matches!(found.as_slice(), [Hazard::NamesDisagree(it)] if it.in_effect == "true"),
-            "{found:?}"
-        );
+        assert!(matches!(&found[..], [it] if it.to_string().contains("the safer value, true,")), "{found:?}");
     }
 }

@@ -33,9 +33,9 @@ impl EventLog {
     }
 
     pub fn new(entries: Vec<Entry>, incidents: Vec<Incident>, snapshot: Option<&Snapshot>) -> EventLog {
-        let mut formatter = Formatter::default();
+        let mut formatter = Formatter::for_log(&entries);
         EventLog {
-            events: entries.iter().map(|entry| events::of_entry(entry, &formatter.track(entry))).collect(),
+            events: entries.iter().map(|entry| events::of_entry(entry, &mut formatter)).collect(),
             history: History::new(&entries, &incidents, snapshot.map(|it| current(it, false)).as_ref()),
             entries,
             incidents,

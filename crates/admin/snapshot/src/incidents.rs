@@ -54,7 +54,7 @@ pub struct Published {
     pub facts: Facts,
     /// The open incidents and the last one.
     pub table: Table,
-    /// This user cannot read the table.
+    /// The table is missing, or this user cannot read it.
     pub is_hidden: bool,
 }
 
@@ -78,7 +78,7 @@ impl Published {
     /// The lines for those incidents in `pcs status`.
     pub fn status_lines(&self) -> Vec<String> {
         if self.is_hidden {
-            return vec!["Incidents: unknown, because this user cannot read them".into()];
+            return vec!["Incidents: unknown, because they cannot be read".into()];
         }
         status_lines(&self.current(now_ms()), now_ms())
     }
@@ -87,21 +87,21 @@ impl Published {
 /// The daemons of releases up to 0.2.0 publish nothing, and keep running after an installation. Their incidents are in the log.
 fn unpublished_table() -> io::Result<Table> {
     if Path::new(DIRECTORY).exists() || Path::new(log_files::DIRECTORY).join(TABLE_FILE).exists() {
-        return Ok(Table::default());
+        return Err(ErrorKind::NotFound.into());
     }
 
     let mut entries = log_files::entries()?;
-    let mut table = Table::default();
+    if entries.is_empty() {
+        return Err(ErrorKind::NotFound.into());
+    }
+
     // Release 0.1.0 logged exit reasons without masking them.
     let mask = crate::secrets::stored_mask();
     for entry in &mut entries {
         mask.apply_to(entry);
-        if let Event::Notified(attempt) = &entry.event {
-            table.attempts.insert(attempt.target.clone(), (entry.at_ms, attempt.clone()));
-        }
     }
-
-    table.rows = legacy::convert(&event_log::in_order(entries), true);
+    let entries = event_log::in_order(entries);
+    let table = Table { rows: legacy::convert(&entries, true), attempts: legacy::attempts(&entries) };
     Ok(table.current(now_ms()))
 }
 
@@ -138,7 +138,9 @@ fn status_lines(incidents: &[Incident], now_ms: i64) -> Vec<String> {
             let last = &errors[errors.len().saturating_sub(ERROR_LINES_MAX)..];
             lines.extend(last.iter().map(|line| format!("  > {}", one_line(line))));
         }
-        lines.extend(incident.next_steps().first().map(|step| format!("  Next: {}", one_line(step))));
+        let brief = incident.brief(now_ms);
+        lines.push(one_line(&format!("  Now: {}", brief.place)));
+        lines.extend(brief.next.map(|step| format!("  Next: {}", one_line(&step))));
         lines.push(format!("  Details: relevo incidents {}", incident.id));
     }
     if open.len() > SHOWN_MAX {

@@ -1,11 +1,12 @@
 //! The state of the cluster as one value, for the web UI, monitoring and scripts.
 //!
 //! [`Snapshot::new`] takes a CIB and the facts that are not in it ([`Outside`]), and asks the scheduler why resources are
-//! stopped. Reasons and warnings are typed values; their `Display` is English.
+//! stopped. Whatever needs the administrator is in one list of [`Finding`]s.
 
 mod causes;
 mod constraints;
 mod events;
+mod finding;
 pub mod hazards;
 pub mod history;
 pub mod incidents;
@@ -23,25 +24,24 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
-pub use causes::Cause;
 use cib_model::nvset::{self, NvSet, SetKind};
 use cib_model::secrets::Secrets;
 pub use constraints::{Constraint, Kind, Member};
 use event_log::incident::Incident;
 use event_log::notification::{Attempt, Target};
 pub use events::{Change, Event, EventKind};
+pub use finding::{Cause, Finding, Severity};
 pub use health;
+pub use health::keys::{self, Code, Key, Scope, Silenced};
 use health::{Health, Trials};
-pub use missing_agents::MissingAgent;
 pub use nodes::{Link, Node, NodeKind, NodeState};
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
 pub use ring_settings::{DeviceTimeouts, RingSettings};
-use scheduler::{ClusterState, Settings, schedule};
+use scheduler::{ClusterState, Schedule, Settings, schedule};
 use serde::{Serialize, Serializer};
 use status::Protection;
 use status::protection::Verdict;
-use status::silenced::{self, Key, Silenced};
-pub use warnings::{LeftOver, Obstacle, Warning, WarningKind, Weight};
+pub use warnings::{configuration_errors, risky_devices};
 use xml::{Document, Element};
 
 /// The version of the JSON format.
@@ -80,7 +80,7 @@ pub struct Snapshot {
     pub events: Vec<Event>,
     /// The open incidents, newest first, and then the last one if it is recent.
     pub incidents: Vec<Incident>,
-    /// This user cannot read the incidents, so the list is empty.
+    /// The incidents cannot be read, so the list is empty.
     pub are_incidents_unknown: bool,
     /// The latest attempt to notify each target, with its Unix time in ms.
     #[serde(skip)]
@@ -90,10 +90,10 @@ pub struct Snapshot {
     pub notification_targets: Vec<Target>,
     #[serde(serialize_with = "protection_json")]
     pub protection: Option<Protection>,
-    /// The warnings that are not silenced.
-    pub warnings: Vec<Warning>,
-    /// The warnings that apply, but are silenced.
-    pub silenced_warnings: Vec<Warning>,
+    /// Those that are not silenced, the most urgent first.
+    pub findings: Vec<Finding>,
+    /// Those that apply, but are silenced.
+    pub silenced_findings: Vec<Finding>,
     /// The silenced keys, whether or not their warnings apply.
     #[serde(serialize_with = "keys_json")]
     pub silenced: Vec<Key>,
@@ -119,6 +119,8 @@ pub struct Votes {
     /// Whether there are enough votes, but `wait_for_all` withholds quorum.
     #[serde(skip)]
     pub waits_for_all: bool,
+    #[serde(skip)]
+    pub has_device_vote: bool,
 }
 
 /// Who changed the configuration last, and when.
@@ -200,6 +202,8 @@ pub struct Outside {
     pub published: incidents::Published,
     /// The discarded configuration changes that this node has saved.
     pub lost_changes: Vec<pacemaker_client::LostChanges>,
+    /// The names of the facts that could not be read.
+    pub unread: Vec<base::Text>,
     /// The caller does not read the health, so the scheduler need not be run for it.
     pub omits_health: bool,
 }
@@ -218,6 +222,10 @@ impl Snapshot {
             mask(pairs);
         }
         let mut all = serde_json::to_value(shown)?;
+        for (name, findings) in [("warnings", &self.findings), ("silenced_warnings", &self.silenced_findings)]
+        {
+            all[name] = serde_json::to_value(Vec::from_iter(findings.iter().filter(|it| it.is_warning)))?;
+        }
         all["schema"] = SCHEMA.into();
         all["is_running"] = true.into();
         serde_json::to_string_pretty(&all)
@@ -231,8 +239,36 @@ impl Snapshot {
         let options = Settings { now_s: outside.now_s, zone: outside.zone, ..Settings::default() };
         scheduler::check_input(cib)?;
         let cib = &secrets::masked(cib.clone());
+        if outside.omits_health {
+            let cluster = ClusterState::read(cib.clone(), &options);
+            let mut snapshot = Snapshot::read(&cluster, outside);
+            if !resources::wants_reasons(&snapshot.resources) && !warnings::may_be_displaced(&snapshot) {
+                snapshot.find(&cluster, None, &Trials::new(&cluster), outside);
+                return Ok(snapshot);
+            }
+        }
+        Ok(Snapshot::of_schedule(&schedule(cib.clone(), &options)?, outside))
+    }
+
+    /// For a caller that has run the scheduler, and masks the secrets itself.
+    pub fn of_schedule(schedule: &Schedule, outside: &Outside) -> Snapshot {
+        let cluster = &schedule.state;
+        let trials = Trials::new(cluster);
+        let mut facts = outside.published.facts.clone();
+        facts.fencing_gap = status::protection::fencing_gap(cluster);
+
+        let mut snapshot = Snapshot::read(cluster, outside);
+        snapshot.health = Health::with_trials(schedule, &facts, &trials);
+        resources::give_reasons(&mut snapshot.resources, schedule);
+        resources::give_health(&mut snapshot.resources, &snapshot.health);
+        snapshot.find(cluster, Some(schedule), &trials, outside);
+        snapshot
+    }
+
+    /// Everything but the health, the reasons and the findings.
+    fn read(cluster: &ClusterState, outside: &Outside) -> Snapshot {
+        let cib: &Document = &cluster.config.cib;
         let fencing = secrets::masked_history(outside.fencing.clone(), cib);
-        let cluster = ClusterState::read(cib.clone(), &options);
         let root = cib.root_element();
         let text = |name: &str| root.attr(name).unwrap_or_default().to_string();
         let configuration = root.child("configuration");
@@ -256,18 +292,18 @@ impl Snapshot {
             is_fencing_off: !cluster.config.options.fencing_enabled,
             is_opt_in: !cluster.config.options.symmetric,
             health: Health::default(),
-            nodes: nodes::all(&cluster, &outside.hosts),
-            resources: resources::all(&cluster),
+            nodes: nodes::all(cluster, &outside.hosts),
+            resources: resources::all(cluster),
             constraints: constraints::all(configuration),
             levels: levels(configuration),
-            events: events::all(&cluster, &fencing, &outside.log_entries),
+            events: events::all(cluster, &fencing, &outside.log_entries),
             are_incidents_unknown: outside.published.is_hidden,
             last_attempts: outside.published.table.attempts.clone(),
             incidents: outside.published.current(outside.now_s.saturating_mul(1_000)),
             notification_targets: Target::all(cib),
-            protection: status::protection::observed(&cluster, &fencing),
-            warnings: Vec::new(),
-            silenced_warnings: Vec::new(),
+            protection: status::protection::observed(cluster, &fencing),
+            findings: Vec::new(),
+            silenced_findings: Vec::new(),
             silenced: silenced.keys().cloned().collect(),
             properties: pairs(section(configuration, "crm_config"), SetKind::ClusterProperties),
             resource_defaults: pairs(section(configuration, "rsc_defaults"), SetKind::Meta),
@@ -275,39 +311,71 @@ impl Snapshot {
             secrets: Secrets::of(cib),
             access: access(configuration, ::cib::acl::are_enabled(cib)),
         };
-        snapshot.properties.retain(|(name, _)| name != silenced::PROPERTY);
+        snapshot.properties.retain(|(name, _)| name != keys::PROPERTY);
         incidents::add_agent_errors(&mut snapshot.resources, &outside.log_entries);
-        let trials = Trials::new(&cluster);
-        let mut of_placement = Vec::new();
-        if !outside.omits_health
-            || resources::wants_reasons(&snapshot.resources)
-            || warnings::may_be_displaced(&snapshot)
-        {
-            let decision = schedule(cib.clone(), &options)?;
-            let mut facts = outside.published.facts.clone();
-            facts.fencing_gap = status::protection::fencing_gap(&cluster);
-            snapshot.health = Health::with_trials(&decision, &facts, &trials);
-            resources::give_reasons(&mut snapshot.resources, &decision);
-            resources::give_health(&mut snapshot.resources, &snapshot.health);
-            of_placement = warnings::displaced(&decision);
+        snapshot
+    }
+
+    /// Makes the list of findings.
+    fn find(
+        &mut self,
+        cluster: &ClusterState,
+        schedule: Option<&Schedule>,
+        trials: &Trials<'_>,
+        outside: &Outside,
+    ) {
+        let cib = &cluster.config.cib;
+        let ring = outside.ring.as_ref();
+        let mut found = warnings::quorum(self, outside);
+        found.extend(warnings::fencing(
+            self,
+            cluster,
+            &secrets::masked_history(outside.fencing.clone(), cib),
+        ));
+        found.extend(warnings::management(self, cluster));
+        found.extend(warnings::hosts(self, cluster));
+        found.extend(warnings::left_overs(self));
+        found.extend(hazards::find(cluster, ring, &hazards::published(cluster)));
+        found.extend(ring.and_then(|ring| warnings::fence_race(cluster, ring)));
+        found.extend(ring.and_then(|ring| hazards::waits_needlessly(cluster, ring)));
+        found.extend(schedule.into_iter().flat_map(warnings::displaced));
+        found.extend(warnings::local(self, outside));
+        found.extend(risks::all(self, cib, trials));
+        found.extend(warnings::risky_devices(cib));
+        found.extend(warnings::unknown(outside));
+
+        if let Some(schedule) = schedule {
+            // In a CIB that ACLs have filtered, constraints seem to refer to missing resources.
+            if cib.root_element().attr("epoch").is_some() {
+                found.extend(warnings::configuration_errors(cluster, &schedule.constraints));
+            }
+            let stopped = causes::stopped(self, schedule, &mut found);
+            found.extend(stopped);
         }
-        snapshot.warnings = warnings::all(&snapshot, &cluster, &fencing);
-        snapshot.warnings.extend(warnings::hazards(&cluster, outside.ring.as_ref()));
-        snapshot.warnings.extend(outside.ring.and_then(|ring| warnings::fence_race(&cluster, &ring)));
-        snapshot.warnings.extend(warnings::lost_changes(outside));
-        snapshot.warnings.extend(of_placement);
-        // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
-        if snapshot.resources.iter().all(|resource| resource.collection != Collection::Promotable) {
-            snapshot.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
+        causes::drop_consequences(&mut found);
+        for finding in &mut found {
+            causes::name_check(finding, &self.health);
         }
-        snapshot.warnings.extend(risks::all(&snapshot, cib, &trials));
-        snapshot.warnings.extend(warnings::failed_notifications(&snapshot, outside));
-        warnings::drop_consequences(&mut snapshot.warnings);
-        snapshot.warnings.sort_by_key(|warning| warning.weight != Weight::Serious);
-        (snapshot.silenced_warnings, snapshot.warnings) = std::mem::take(&mut snapshot.warnings)
-            .into_iter()
-            .partition(|warning| warning.is_silenced(&silenced));
-        Ok(snapshot)
+
+        let keys = Silenced::of(cib);
+        let mut silenced = found.extract_if(.., |it| it.key().is_some_and(|key| keys.covers(&key))).collect();
+        self.health.accepted = causes::explain(self, &self.health.accepted, trials, &mut silenced);
+        self.health.problems = causes::explain(self, &self.health.problems, trials, &mut found);
+        self.health.sort_problems();
+
+        found.sort_by_key(|it| std::cmp::Reverse(it.severity));
+        self.findings = found;
+        self.silenced_findings = silenced;
+    }
+
+    /// The findings without those that repeat the cause or the remedy of a more urgent one.
+    pub fn distinct_findings(&self) -> impl Iterator<Item = &Finding> {
+        let is_cured = |notice: &Finding| {
+            notice.severity == Severity::Notice
+                && notice.remedy.is_some()
+                && self.findings.iter().any(|it| it.severity > Severity::Notice && it.remedy == notice.remedy)
+        };
+        self.findings.iter().filter(move |it| !it.is_repeat && !is_cured(it))
     }
 
     /// Finds a resource at any depth.
@@ -318,7 +386,7 @@ impl Snapshot {
     /// Whether a resource only supports a virtual IP and needs no attention, so that lists of services omit it.
     pub fn is_helper(&self, resource: &Resource) -> bool {
         match &resource.members[..] {
-            [] => self.health.helpers.contains(&resource.id) && resource.failures.is_empty(),
+            [] => self.health.hides(&resource.id) && resource.failures.is_empty(),
             members => members.iter().all(|member| self.is_helper(member)),
         }
     }

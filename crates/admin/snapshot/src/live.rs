@@ -1,21 +1,24 @@
 //! Collects the input for a snapshot from the daemons of this node.
 
-use std::time::Duration;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
-use base::NodeId;
 use base::iso8601::Zone;
+use base::{NodeId, text};
 use corosync_client::info_flags::{
-    ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
+    ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, DEVICE_CAST_VOTE, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
 };
 use corosync_conf::{Section, Syntax};
 use health::Health;
 use pacemaker_client::{Error, Overview, Place};
 
 use crate::incidents::Published;
-use crate::{Host, Link, Outside, RingSettings, Votes};
+use crate::{Finding, Host, Link, Outside, RingSettings, Silenced, Snapshot, Votes};
 
 /// The client name that the fencer sees.
 const CLIENT: &str = "relevo";
+/// For how long it is cached whether the cluster starts at boot, because each query starts a process.
+const BOOT_CACHE_TIME: Duration = Duration::from_secs(5);
 
 /// Facts that are not in the CIB.
 #[derive(Debug, Clone, PartialEq)]
@@ -28,7 +31,7 @@ pub struct Facts {
     pub here: String,
     pub votes: Option<Votes>,
     pub ring: Option<RingSettings>,
-    /// Whether the cluster starts at boot. The caller fills this in.
+    /// Whether the cluster starts at boot, if that is known.
     pub starts_at_boot: Option<bool>,
     pub fencing: status::fencing::Known,
     pub log_entries: Vec<event_log::Entry>,
@@ -38,6 +41,15 @@ pub struct Facts {
 impl Facts {
     /// These facts with the current time.
     pub fn outside(&self) -> Outside {
+        let mut unread = Vec::new();
+        if self.votes.is_none() {
+            unread.push(text!("Corosync's votes and links", "los votos y enlaces de Corosync"));
+        }
+        if self.starts_at_boot.is_none() {
+            unread
+                .push(text!("whether the cluster starts at boot", "si el clúster se inicia en el arranque"));
+        }
+
         Outside {
             now_s: sys::clock::now_s(),
             zone: Zone::Local(sys::clock::utc_offset_s),
@@ -50,19 +62,51 @@ impl Facts {
             log_entries: self.log_entries.clone(),
             published: self.published.clone(),
             lost_changes: pacemaker_client::lost_changes(),
+            unread,
             omits_health: false,
         }
     }
 }
 
+/// The snapshot of the running cluster, with all that this host knows.
+///
+/// # Errors
+/// If the document is not a supported CIB.
+pub fn snapshot(overview: &Overview) -> Result<Snapshot, scheduler::Error> {
+    let outside = facts(Some(overview)).map(|facts| facts.outside()).unwrap_or_else(|| Outside {
+        now_s: sys::clock::now_s(),
+        zone: Zone::Local(sys::clock::utc_offset_s),
+        published: Published::read(),
+        // A remote node has no such file.
+        unread: Vec::from_iter(
+            std::path::Path::new(corosync_conf::PATH).exists().then(|| corosync_conf::PATH.into()),
+        ),
+        ..Outside::default()
+    });
+    Snapshot::new(&Arc::new(overview.cib.clone()), &outside)
+}
+
+fn starts_at_boot() -> Option<bool> {
+    static KNOWN: Mutex<Option<(Instant, bool)>> = Mutex::new(None);
+    let known = *KNOWN.lock().ok()?;
+    if let Some((_, starts)) = known.filter(|(at, _)| at.elapsed() < BOOT_CACHE_TIME) {
+        return Some(starts);
+    }
+
+    let text = sys::service::query(&["is-enabled", "corosync", "pacemaker"]).ok()?.stdout_text();
+    let starts = text.lines().map(|line| !matches!(line.trim(), "disabled" | "masked")).min()?;
+    *KNOWN.lock().ok()? = Some((Instant::now(), starts));
+    Some(starts)
+}
+
 /// The warning about a missing fencing delay for this CIB and the local corosync.conf, unless it is silenced.
-pub fn fence_race(cib: &xml::Document) -> Option<crate::Warning> {
+pub fn fence_race(cib: &xml::Document) -> Option<Finding> {
     // Larger clusters are spared the reading of the CIB.
     let ring = ring().filter(|ring| ring.nodes == 2)?;
     let settings = scheduler::Settings { now_s: sys::clock::now_s(), ..Default::default() };
     let cluster = scheduler::ClusterState::read(cib.clone(), &settings);
     let warning = crate::warnings::fence_race(&cluster, &ring)?;
-    (!warning.is_silenced(&status::silenced::Silenced::of(cib))).then_some(warning)
+    (!Silenced::of(cib).covers(&warning.key()?)).then_some(warning)
 }
 
 /// The health of the cluster with this CIB and these facts of the daemon.
@@ -104,6 +148,7 @@ fn votes_of(own: &corosync_client::NodeInfo) -> Votes {
         quorum: own.quorum,
         is_quorate,
         waits_for_all: !is_quorate && own.flags & WAIT_FOR_ALL != 0 && own.total_votes >= own.quorum,
+        has_device_vote: own.flags & DEVICE_CAST_VOTE != 0,
         can_shrink: own.flags & (LAST_MAN_STANDING | AUTO_TIE_BREAKER | ALLOW_DOWNSCALE) != 0,
     }
 }
@@ -170,7 +215,7 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
         here,
         votes,
         ring,
-        starts_at_boot: None,
+        starts_at_boot: overview.and_then(|_| starts_at_boot()),
         fencing,
         log_entries,
         published: Published::read(),

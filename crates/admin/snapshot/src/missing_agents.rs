@@ -1,12 +1,10 @@
 //! Finds nodes that lack a resource's agent or its dependencies, which goes unnoticed until the resource has to fail over.
 
-use std::fmt;
-
+use base::text;
 use status::Remedy;
 use xml::Element;
 
-use crate::warnings::{Warning, WarningKind};
-use crate::{Kind, Resource, Snapshot};
+use crate::{Code, Finding, Kind, Resource, Snapshot};
 
 /// An exit reason that names a file in this directory means that the agent itself is missing.
 const AGENTS: &str = "/ocf/resource.d/";
@@ -14,42 +12,7 @@ const AGENTS: &str = "/ocf/resource.d/";
 const PACKAGES: [(&str, &str); 2] =
     [("ocf:heartbeat:", "resource-agents"), ("ocf:pacemaker:", "pacemaker-resource-agents")];
 
-/// Why a resource that runs elsewhere cannot run on a node.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MissingAgent {
-    pub resource: String,
-    pub agent: String,
-    pub node: String,
-    /// The agent's exit reason, if the agent is installed but something that it needs is not.
-    pub dependency: Option<String>,
-}
-
-impl MissingAgent {
-    pub(crate) fn remedy(&self) -> Remedy {
-        let package =
-            PACKAGES.iter().find(|(prefix, _)| self.dependency.is_none() && self.agent.starts_with(prefix));
-        Remedy::InstallAgent { package: package.map(|(_, name)| *name), resource: self.resource.clone() }
-    }
-}
-
-impl fmt::Display for MissingAgent {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { resource, agent, node, dependency } = self;
-        match dependency {
-            None => write!(f, "{agent}, required by {resource}, is not installed on {node}"),
-            Some(exit_reason) => write!(f, "{resource} is missing a dependency on {node}: {exit_reason}"),
-        }
-    }
-}
-
-impl From<MissingAgent> for Warning {
-    fn from(missing: MissingAgent) -> Warning {
-        let remedy = missing.remedy();
-        Warning::notice(WarningKind::MissingAgent(missing), remedy)
-    }
-}
-
-pub(crate) fn all(snapshot: &Snapshot, cib: Element<'_>) -> Vec<MissingAgent> {
+pub(crate) fn all(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Finding> {
     let services = snapshot.primitives();
     let mut found = Vec::new();
     for state in cib_model::status::nodes(cib.document()) {
@@ -76,16 +39,24 @@ pub(crate) fn all(snapshot: &Snapshot, cib: Element<'_>) -> Vec<MissingAgent> {
     found
 }
 
-fn missing_agent(resource: &Resource, node: &str, exit_reason: &str) -> MissingAgent {
+fn missing_agent(resource: &Resource, node: &str, exit_reason: &str) -> Finding {
     let is_agent =
         exit_reason.is_empty() || exit_reason.contains("No such file") || exit_reason.contains(AGENTS);
-    let dependency = (!is_agent).then(|| exit_reason.to_string());
-    MissingAgent {
-        resource: resource.id.clone(),
-        agent: resource.agent.clone(),
-        node: node.into(),
-        dependency,
-    }
+    let Resource { id, agent, .. } = resource;
+    let summary = if is_agent {
+        text!(
+            "{agent}, required by {id}, is not installed on {node}",
+            "El agente {agent} de {id} no está instalado en {node}"
+        )
+    } else {
+        text!(
+            "{id} is missing a dependency on {node}: {exit_reason}",
+            "En {node} falta una dependencia de {id}: {exit_reason}"
+        )
+    };
+
+    let package = PACKAGES.iter().find(|(prefix, _)| is_agent && agent.starts_with(prefix)).map(|it| it.1);
+    Finding::notice(Code::AgentMissing, id, summary, Remedy::InstallAgent { package, resource: id.clone() })
 }
 
 /// Whether the constraints allow the resource on the node. If not, nothing needs to be installed there.

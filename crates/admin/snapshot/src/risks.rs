@@ -4,15 +4,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use base::text;
 use health::Trials;
 use simulate::why::ReasonKind;
 use simulate::why::reason::Failure;
 use status::Remedy;
 use xml::{Document, Element};
 
-use crate::missing_agents::{self, MissingAgent};
-use crate::warnings::{Obstacle, Warning, WarningKind};
-use crate::{Collection, NodeKind, NodeState, Operation, Resource, Snapshot, State};
+use crate::{
+    Cause, Code, Collection, Finding, NodeKind, NodeState, Operation, Resource, Snapshot, State,
+    missing_agents,
+};
 
 /// An operation that has used this percentage of its timeout will eventually exceed it.
 const SHARE_MAX: u64 = 75;
@@ -21,26 +23,30 @@ const SHORT_MS: u64 = 2_000;
 /// The default operation timeout, in ms.
 const TIMEOUT_MS: u64 = 20_000;
 
-pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, trials: &Trials<'_>) -> Vec<Warning> {
+pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, trials: &Trials<'_>) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut missing_agents = missing_agents::all(snapshot, cib.root_element());
     if !snapshot.is_maintenance && snapshot.has_quorum {
         found.extend(quorum(snapshot));
         found.extend(failover_risks(snapshot, cib, trials, &mut missing_agents));
     }
-    found.extend(missing_agents.into_iter().map(Warning::from));
+    found.extend(missing_agents);
     found.extend(times(snapshot, cib.root_element()));
     found
 }
 
 /// Warns if the loss of one more node would cost quorum.
-fn quorum(snapshot: &Snapshot) -> Option<Warning> {
+fn quorum(snapshot: &Snapshot) -> Option<Finding> {
     let votes = snapshot.votes.filter(|votes| !votes.can_shrink)?;
     let there: Vec<_> =
         snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member && node.state.is_there()).collect();
     let needed = |votes_of: u32| votes.present.saturating_sub(votes_of) < votes.quorum;
     let is_tight = there.len() > 1 && there.iter().any(|node| needed(node.votes.unwrap_or(1)));
-    is_tight.then(|| Warning::notice(WarningKind::LastVote, Remedy::ShowQuorum))
+    let summary = text!(
+        "If one more node fails, the cluster loses quorum and stops its resources",
+        "Si falla un nodo más, el clúster perderá el quórum y detendrá sus recursos"
+    );
+    is_tight.then(|| Finding::notice(Code::LastVote, "", summary, Remedy::ShowQuorum))
 }
 
 /// The resources that could not run anywhere if their current node failed.
@@ -48,14 +54,12 @@ fn failover_risks(
     snapshot: &Snapshot,
     cib: &Arc<Document>,
     trials: &Trials<'_>,
-    missing_agents: &mut Vec<MissingAgent>,
-) -> Vec<Warning> {
+    missing_agents: &mut Vec<Finding>,
+) -> Vec<Finding> {
     let usable: Vec<&str> =
         snapshot.nodes.iter().filter(|node| node.state.is_usable()).map(|node| node.name.as_str()).collect();
     let primitives = snapshot.primitives();
-    let vips = cib_model::vip::all(cib);
-    let markers: Vec<&str> =
-        vips.iter().flat_map(|vip| vip.parts(cib_model::vip::Part::Marker)).map(|it| it.id()).collect();
+    let helpers = cib_model::vip::helpers(cib);
     let is_one = |(resource, around): &&(&Resource, Vec<&str>)| {
         let is_alone =
             |id: &&str| snapshot.resource(id).is_none_or(|one| one.collection == Collection::Group);
@@ -64,7 +68,7 @@ fn failover_risks(
     let services: Vec<(&str, &str)> = primitives
         .iter()
         .filter(is_one)
-        .filter(|(resource, _)| !markers.contains(&resource.id.as_str()))
+        .filter(|(resource, _)| !helpers.contains(&resource.id))
         .filter_map(|(resource, _)| match resource.places.as_slice() {
             [place] => Some((resource.id.as_str(), place.node.as_str())),
             _ => None,
@@ -81,7 +85,7 @@ fn failover_risks(
         let here: Vec<&str> = services.iter().filter(|(_, on)| *on == node).map(|(id, _)| *id).collect();
         let trial = if here.is_empty() { None } else { trials.without(node) };
         let Some(trial) = trial else { continue };
-        let mut obstacles: Vec<(&str, (Obstacle, Option<Remedy>))> = Vec::new();
+        let mut obstacles: Vec<(&str, (Cause, Option<Remedy>))> = Vec::new();
         for id in here {
             let Some(reason) = simulate::why::obstacle(&trial.schedule, id) else { continue };
             // A missing agent explains the failure that it causes, and is then not reported a second time.
@@ -90,13 +94,12 @@ fn failover_risks(
                 ReasonKind::Failure { failure: Failure::Hard | Failure::Fatal | Failure::Probe, .. }
             );
             let obstacle =
-                match missing_agents.iter().position(|missing| missing.resource == id && may_be_agent) {
+                match missing_agents.iter().position(|missing| missing.subject == id && may_be_agent) {
                     Some(at) => {
                         let missing = missing_agents.remove(at);
-                        let remedy = missing.remedy();
-                        (Obstacle::MissingAgent(missing), Some(remedy))
+                        (Cause::Reported(missing.summary), missing.remedy)
                     }
-                    None => (Obstacle::Placement(reason.kind), reason.remedy),
+                    None => (Cause::Scheduler(reason.kind), reason.remedy),
                 };
             obstacles.push((id, obstacle));
         }
@@ -110,9 +113,15 @@ fn failover_risks(
                 .1
                 .push(id.to_string());
         }
-        found.extend(causes.into_values().map(|((obstacle, remedy), resources)| {
-            Warning::notice(WarningKind::NoFailover { node: node.into(), resources, obstacle }, remedy)
-        }));
+        for ((cause, remedy), resources) in causes.into_values() {
+            let names = resources.join(", ");
+            let summary = text!(
+                "If {node} fails, {names} cannot fail over",
+                "Si falla {node}, no será posible ejecutar {names} en otro nodo"
+            );
+            let finding = Finding::notice(Code::NoSurvivor, &resources[0], summary, remedy);
+            found.push(Finding { cause: Some(cause), resources, ..finding });
+        }
     }
     found
 }
@@ -138,12 +147,14 @@ pub(crate) fn first_cause<'a, R>(
 }
 
 /// The operations whose last run took most of their timeout.
-fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Warning> {
+fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Finding> {
     let default = snapshot.operation_defaults.iter().find(|(name, _)| name == "timeout");
     let default_ms = default.and_then(|(_, value)| base::configured_interval_ms(value)).unwrap_or(TIMEOUT_MS);
     let histories = cib_model::status::nodes(cib.document()).flat_map(|node| node.histories());
     let mut found: BTreeMap<(&str, String), (u64, u64, String)> = BTreeMap::new();
-    for history in histories {
+    for history in
+        histories.filter(|it| it.records().any(|done| done.exec_time_ms() >= Some(SHORT_MS as i64)))
+    {
         let id = history.id().unwrap_or_default().split(':').next().unwrap_or_default();
         let Some(resource) = snapshot.resource(id).filter(|one| !one.is_removed) else { continue };
         for done in history.records() {
@@ -170,10 +181,12 @@ fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Warning> {
             interval: is_recurring.then_some(interval),
             timeout_s: (took_ms * 3).div_ceil(1_000),
         };
-        Warning::notice(
-            WarningKind::ShortTimeout { resource: id.into(), operation: name, took_ms, timeout_ms: limit_ms },
-            remedy,
-        )
+        let [took, timeout] = [took_ms, limit_ms].map(event_log::seconds);
+        let summary = text!(
+            "{name} of {id} took {took}, close to its timeout of {timeout}",
+            "La operación {name} de {id} tardó {took}, cerca de su timeout de {timeout}"
+        );
+        Finding::notice(Code::ShortTimeout, id, summary, remedy)
     };
     found.into_iter().map(tell).collect()
 }

@@ -50,7 +50,7 @@ fn fencing_is_off_when_the_scheduler_takes_it_so() {
 #[test]
 fn a_ban_of_the_promoted_role_names_the_role() {
     let cib = Document::parse(&CIB.replace("rsc='lone' node='n1'", "rsc='lone' role='Promoted' node='n1'"));
-    let warnings = Snapshot::new(&Arc::new(cib.unwrap()), &Outside::default()).unwrap().warnings;
+    let warnings = Snapshot::new(&Arc::new(cib.unwrap()), &Outside::default()).unwrap().findings;
     assert!(
         warnings.iter().any(|one| one.to_string().starts_with("lone cannot be promoted on n1")),
         "{warnings:?}"
@@ -81,7 +81,8 @@ fn a_stopped_resource_has_a_reason_and_a_remedy() {
     assert_eq!(lone.state, State::Stopped);
     let reason = lone.reason.as_ref().unwrap();
     assert_eq!(shown(&reason.remedy).as_deref(), Some("pcs resource clear lone"));
-    let codes: Vec<&str> = snapshot.warnings.iter().map(|warning| warning.code()).collect();
+    let codes: Vec<&str> =
+        snapshot.findings.iter().filter(|it| it.is_warning).map(|it| it.code.name()).collect();
     assert_eq!(codes, ["protection", "left-over"]);
 }
 
@@ -94,10 +95,11 @@ fn a_stopped_dependent_is_reported_with_its_cause() {
     );
     let cib = Arc::new(Document::parse(&text).unwrap());
     let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-    let causes = snapshot.causes();
+    let causes: Vec<_> = snapshot.findings.iter().filter(|it| it.code == Code::Stopped).collect();
     assert_eq!(causes.len(), 1, "{causes:?}");
-    assert_eq!((&causes[0].stopped[..], &causes[0].following[..]), (&["lone"][..], &["off"][..]));
-    assert_eq!(shown(&causes[0].reason.remedy).as_deref(), Some("pcs resource clear lone"));
+    assert_eq!(causes[0].subject, "lone");
+    assert_eq!(causes[0].dependents, ["off"]);
+    assert_eq!(shown(&causes[0].remedy).as_deref(), Some("pcs resource clear lone"));
 }
 
 #[test]
@@ -153,6 +155,7 @@ fn the_event_log_extends_the_operation_history() {
                 failure: None,
                 is_address: false,
                 active: None,
+                interval_ms: None,
             };
             Entry::new(at_ms, event)
         }
@@ -229,7 +232,7 @@ fn the_effect_of_the_next_failure_is_a_warning() {
     let foreseen = |text: &str, votes: Option<Votes>| -> Vec<(String, Option<String>)> {
         let cib = Arc::new(Document::parse(text).unwrap());
         let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, votes, ..Outside::default() }).unwrap();
-        let told = snapshot.warnings.into_iter().filter(Warning::is_for_status);
+        let told = snapshot.findings.into_iter().filter(|it| it.is_warning && it.code != Code::Protection);
         told.map(|warning| (warning.to_string(), shown(&warning.remedy))).collect()
     };
     let slow = (
@@ -267,6 +270,7 @@ fn the_effect_of_the_next_failure_is_a_warning() {
             can_shrink,
             is_quorate: true,
             waits_for_all: false,
+            has_device_vote: false,
         })
     };
     assert_eq!(foreseen(&whole, votes(1, false)), std::slice::from_ref(&slow));
@@ -288,6 +292,7 @@ fn a_node_in_wait_for_all_gets_advice() {
         can_shrink: false,
         is_quorate: false,
         waits_for_all: true,
+        has_device_vote: false,
     };
     let link = Link { number: 0, address: "10.0.0.2".into(), is_up: false };
     let host = |id: &str, links| Host { id: id.into(), addresses: Vec::new(), votes: Some(1), links };
@@ -296,7 +301,7 @@ fn a_node_in_wait_for_all_gets_advice() {
     let snapshot = Snapshot::new(&cib, &outside).unwrap();
     assert!(!snapshot.has_quorum);
     assert_eq!([snapshot.nodes[0].state, snapshot.nodes[1].state], [NodeState::Pending, NodeState::Offline]);
-    let fixes: Vec<String> = snapshot.warnings.iter().filter_map(|warning| shown(&warning.remedy)).collect();
+    let fixes: Vec<String> = snapshot.findings.iter().filter_map(|warning| shown(&warning.remedy)).collect();
     assert!(fixes.iter().any(|fix| fix.starts_with("pcs quorum unblock ")), "{fixes:?}");
     assert!(
         !fixes.iter().any(|fix| fix.contains("stonith confirm")),
@@ -313,8 +318,8 @@ fn only_the_present_dc_reports_a_held_action() {
         let set = cib.append_with(owner, "instance_attributes", &[("id", "s")]);
         cib.append_with(set, "nvpair", &[("id", "p"), ("name", "#held-action"), ("value", "db waits")]);
 
-        let warnings = Snapshot::new(&Arc::new(cib), &Outside::default()).unwrap().warnings;
-        warnings.iter().any(|warning| warning.is_for_status() && warning.to_string() == "db waits")
+        let warnings = Snapshot::new(&Arc::new(cib), &Outside::default()).unwrap().findings;
+        warnings.iter().any(|warning| warning.to_string() == "db waits")
     };
     assert_eq!(["n1", "n2"].map(is_reported_by), [true, false]);
 }
@@ -327,9 +332,10 @@ fn clock_skew_and_service_problems_are_reported() {
     let text = CIB.replace(&format!("{state}/>"), &format!("{state}>{attribute}</node_state>"));
     let cib = Arc::new(Document::parse(&text).unwrap());
     let outside = Outside { now_s: 1_000, stays_off: Some("n1".into()), ..Outside::default() };
-    let told = Snapshot::new(&cib, &outside).unwrap().warnings;
-    let of =
-        |code: &str| told.iter().find(|warning| warning.code() == code).map(|warning| warning.to_string());
+    let told = Snapshot::new(&cib, &outside).unwrap().findings;
+    let of = |code: &str| {
+        told.iter().find(|warning| warning.code.name() == code).map(|warning| warning.to_string())
+    };
     assert!(
         of("clocks").unwrap().starts_with("The clock on n2 is 35 s behind the clock on the DC, n1"),
         "{told:?}"
@@ -355,8 +361,12 @@ fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
     let told = |text: &str| -> Vec<(&'static str, String, Option<String>)> {
         let cib = Arc::new(Document::parse(text).unwrap());
         let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-        let told = snapshot.warnings.into_iter().filter(Warning::is_for_status);
-        told.map(|warning| (warning.code(), warning.to_string(), shown(&warning.remedy))).collect()
+        let mut told = snapshot.findings;
+        told.retain(|it| it.is_warning && it.code != Code::Protection);
+        told.sort_by_key(|it| it.code != Code::Network);
+        told.iter()
+            .map(|warning| (warning.code.name(), warning.to_string(), shown(&warning.remedy)))
+            .collect()
     };
     let all = told(&text);
     assert_eq!(all.len(), 2, "{all:?}");
@@ -391,8 +401,7 @@ fn a_resource_off_its_preferred_node_has_a_reason() {
         let rules = format!("<rsc_location id='wish' rsc='g' node='{node}' score='50'/>{more}</constraints>");
         let cib = Arc::new(Document::parse(&text.replace("</constraints>", &rules)).unwrap());
         let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, ..Outside::default() }).unwrap();
-        let all =
-            snapshot.warnings.into_iter().filter(|one| one.code() == "displaced" && one.is_for_status());
+        let all = snapshot.findings.into_iter().filter(|one| one.code.name() == "displaced");
         all.map(|one| format!("{one}; {}", one.remedy.as_ref().unwrap())).collect()
     };
     let because = |rest: &str| [format!("g is running on n1, not on its preferred node n2: {rest}")];
@@ -457,7 +466,7 @@ fn json_has_the_text_of_reasons_and_warnings() {
     assert_eq!(
         json["warnings"][1],
         serde_json::json!({"code": "left-over", "weight": "notice", "about": "lone", "text": text, "fix": fix,
-            "key": "left-over:lone", "last_resort": null})
+            "key": "left-over:lone", "last_resort": null, "severity": "notice"})
     );
     let text = "Fencing is disabled, so nothing prevents split brain; no fence device is configured";
     assert_eq!(json["protection"], serde_json::json!({"text": text, "next": "pcs stonith list"}));
@@ -467,8 +476,54 @@ fn json_has_the_text_of_reasons_and_warnings() {
 fn an_unmanaged_group_gives_one_warning() {
     let meta = "<group id='g'><meta_attributes id='u'><nvpair id='u1' name='is-managed' value='false'/></meta_attributes>";
     let cib = Arc::new(Document::parse(&CIB.replace("<group id='g'>", meta)).unwrap());
-    let warnings = Snapshot::new(&cib, &Outside::default()).unwrap().warnings;
+    let warnings = Snapshot::new(&cib, &Outside::default()).unwrap().findings;
     let unmanaged: Vec<_> =
-        warnings.iter().filter(|it| it.code() == "unmanaged").map(Warning::about).collect();
+        warnings.iter().filter(|it| it.code.name() == "unmanaged").map(|it| &it.subject).collect();
     assert_eq!(unmanaged, ["g"]);
+}
+
+fn of_text(cib: &str, outside: &Outside) -> Snapshot {
+    Snapshot::new(&Arc::new(Document::parse(cib).unwrap()), outside).unwrap()
+}
+
+#[test]
+fn a_lost_quorum_is_one_finding_whose_remedy_each_problem_records() {
+    let cib = CIB
+        .replace("have-quorum='1'", "have-quorum='0'")
+        .replace("rsc='lone' node='n1'", "rsc='lone' node='n2'");
+    let snapshot = of_text(&cib, &Outside::default());
+    let urgent: Vec<_> = snapshot.distinct_findings().filter(|it| it.severity >= Severity::Serious).collect();
+    assert!(matches!(urgent[..], [one] if one.code == Code::NoQuorum), "{urgent:#?}");
+    assert_eq!(snapshot.health.problems_of("lone").next().unwrap().remedy, shown(&urgent[0].remedy));
+}
+
+#[test]
+fn a_dependent_has_the_cause_of_the_database_that_is_not_promoted() {
+    let resources = "<clone id='c'><meta_attributes id='cm'><nvpair id='cp' name='promotable' value='true'/></meta_attributes>\
+        <primitive id='log' class='ocf' provider='heartbeat' type='Dummy'/></clone>\
+        <primitive id='app' class='ocf' provider='heartbeat' type='Dummy'/></resources>";
+    let colocation = "<rsc_colocation id='x' rsc='app' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/></constraints>";
+    let cib = CIB
+        .replace("</resources>", resources)
+        .replace("</constraints>", colocation)
+        .replace("</lrm_resources>", &format!("{LOG}</lrm_resources>"));
+
+    let mut problems = of_text(&cib, &Outside::default()).health.problems;
+    problems.retain(|it| it.explanation.as_ref().is_some_and(|text| text.contains("no promotion score")));
+    assert_eq!(Vec::from_iter(problems.iter().flat_map(|it| &it.resource)), ["log", "app"]);
+}
+
+#[test]
+fn the_outage_of_an_unmanaged_service_says_so() {
+    let cib = CIB.replace("name='target-role' value='Stopped'", "name='is-managed' value='false'");
+    let health = of_text(&cib, &Outside::default()).health;
+    assert_eq!(health.problems_of("off").next().unwrap().remedy.as_deref(), Some("pcs resource manage off"));
+}
+
+#[test]
+fn a_fact_that_cannot_be_read_is_a_finding() {
+    let mut outside = Outside { fencing: Some(Err(base::ExitCode::NOPERM)), ..Outside::default() };
+    outside.published.hide();
+    let findings = of_text(CIB, &outside).findings;
+    assert_eq!(findings.iter().filter(|it| it.severity == Severity::Unknown).count(), 2);
 }

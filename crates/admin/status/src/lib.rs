@@ -26,7 +26,6 @@ mod remedy;
 pub mod resources;
 mod rule_state;
 pub mod sections;
-pub mod silenced;
 pub mod ticket;
 pub mod tree;
 

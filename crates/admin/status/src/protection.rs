@@ -10,7 +10,7 @@ mod verdict;
 
 use std::collections::BTreeMap;
 
-use base::{OcfExit, OpStatus, Task};
+use base::{OcfExit, OpStatus, Task, Text, text};
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::status::{self, Record};
 use fencer::lint::{self, Fix, MissingPorts, Unlisted};
@@ -18,7 +18,7 @@ use scheduler::config::Resource;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 pub use attempts::{observed, unrepaired};
-pub use verdict::{Gap, Means, Notice, PendingFencing, Progress, Protection, Verdict};
+pub use verdict::{Notice, PendingFencing, Protection, Verdict};
 use xml::Element;
 
 use crate::Remedy;
@@ -49,7 +49,7 @@ struct Device {
     /// The nodes on which an operation has found the agent missing.
     missing_on: Vec<String>,
     /// Set if its `pcmk_host_check` leaves it without any target.
-    host_check_gap: Option<(Gap, Remedy)>,
+    host_check_gap: Option<(Text, Remedy)>,
 }
 
 impl Device {
@@ -76,14 +76,23 @@ fn configured(cluster: &ClusterState) -> impl Iterator<Item = (ResourceIdx, &Res
 }
 
 /// Detects a `pcmk_host_check` that the fencer does not know, or that requires a list which is missing.
-fn host_check_gap(id: &str, check: Option<&str>, has_list: bool) -> Option<(Gap, Remedy)> {
+fn host_check_gap(id: &str, check: Option<&str>, has_list: bool) -> Option<(Text, Remedy)> {
     let check = check?;
     if !fencer::HOST_CHECKS.iter().any(|word| word.eq_ignore_ascii_case(check)) {
-        let gap = Gap::UnknownHostCheck { device: id.into(), value: check.into() };
+        let gap = text!(
+            "{id} has no targets, because its pcmk_host_check is {check}",
+            "{id} no tiene destinos porque su pcmk_host_check es {check}"
+        );
         return Some((gap, set(id, "pcmk_host_check", "")));
     }
     (check.eq_ignore_ascii_case("static-list") && !has_list).then(|| {
-        (Gap::MissingHostList { device: id.into(), value: check.into() }, set(id, "pcmk_host_list", "NODE"))
+        (
+            text!(
+                "{id} has no targets, because its pcmk_host_check is {check} and no host list is set",
+                "{id} no tiene destinos porque su pcmk_host_check es {check} y no tiene lista de nodos"
+            ),
+            set(id, "pcmk_host_list", "NODE"),
+        )
     })
 }
 
@@ -199,31 +208,32 @@ pub fn with_ports(cluster: &ClusterState, ports: &Ports) -> Option<Protection> {
         let (found, remedy) = gap(cluster, node, &nodes, &all)?;
         let has_same =
             |other: &&String| gap(cluster, other, &nodes, &all).is_some_and(|(own, _)| own == found);
-        let verdict = match found.clone() {
-            Gap::Failed { device, exit_reason } => Verdict::DeviceFailed {
-                device,
-                nodes: nodes.iter().filter(has_same).cloned().collect(),
-                exit_reason,
-            },
-            gap => Verdict::Unfenceable { node: node.clone(), gap },
+        let verdict = match &remedy {
+            Remedy::RecheckFenceDevice(device) | Remedy::RaiseFenceTimeout { device, .. } => {
+                let nodes = nodes.iter().filter(has_same).cloned().collect();
+                Verdict::DeviceFailed { device: device.clone(), nodes, cause: found }
+            }
+            _ => Verdict::Unfenceable { node: node.clone(), cause: found },
         };
         Some(unprotected(verdict, remedy))
     });
-    Some(unfenceable.or_else(|| wrong_port(&nodes, &usable)).unwrap_or_else(|| {
-        let means = |node: &str| {
-            let own = usable.iter().filter(|device| device.is_for(node));
-            let ids: Vec<String> = own.map(|device| device.id.clone()).collect();
-            if ids.is_empty() { Means::Watchdog } else { Means::Devices(ids) }
-        };
-        let each: Vec<(String, Means)> = nodes.iter().map(|node| (node.clone(), means(node))).collect();
-        let verdict = match each.as_slice() {
-            [(_, first), rest @ ..] if rest.iter().all(|(_, means)| means == first) => {
-                Verdict::Protected(first.clone())
-            }
-            _ => Verdict::ProtectedPerNode(each),
-        };
-        Protection { verdict, remedy: None }
-    }))
+    let protected = || Protection { verdict: Verdict::Protected(means(&nodes, &usable)), remedy: None };
+    Some(unfenceable.or_else(|| wrong_port(&nodes, &usable)).unwrap_or_else(protected))
+}
+
+/// How each of at least two nodes is fenced.
+fn means(nodes: &[String], usable: &[&Device]) -> Text {
+    let of_node = |node: &String| {
+        let ids: Vec<&str> = usable.iter().filter(|it| it.is_for(node)).map(|it| it.id.as_str()).collect();
+        if ids.is_empty() { text!("its watchdog", "su watchdog") } else { ids.join(", ").into() }
+    };
+    let all: Vec<Text> = nodes.iter().map(of_node).collect();
+    if let Some(first) = all.first().filter(|first| all.iter().all(|it| it == *first)) {
+        return text!("each node can be fenced by {first}", "todos los nodos con {first:#}");
+    }
+
+    let each = nodes.iter().zip(all).map(|(node, own)| text!("{node} by {own}", "{node} con {own:#}"));
+    each.reduce(|list, next| text!("{list}, {next}", "{list:#}, {next:#}")).unwrap_or_default()
 }
 
 /// Why a node could not be fenced, although fencing is enabled and has devices.
@@ -256,7 +266,7 @@ pub fn can_be_fenced(cluster: &ClusterState, host: &str) -> bool {
 }
 
 /// Why a node cannot be fenced, as far as that can be known in advance.
-fn gap(cluster: &ClusterState, node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy)> {
+fn gap(cluster: &ClusterState, node: &str, nodes: &[String], all: &[Device]) -> Option<(Text, Remedy)> {
     let levels = levels(cluster, node);
     let is_there = |id: &&String| all.iter().any(|device| device.id == **id);
     let missing = levels.iter().find_map(|(index, target, devices)| {
@@ -265,7 +275,10 @@ fn gap(cluster: &ClusterState, node: &str, nodes: &[String], all: &[Device]) -> 
     if let Some((index, target, missing)) = missing {
         let fix = Fix::RemoveLevel { index: index.to_string(), target: target.clone() };
         return Some((
-            Gap::LevelDeviceMissing { level: *index, device: missing.clone() },
+            text!(
+                "fencing level {index} refers to {missing}, which does not exist",
+                "el dispositivo {missing} del nivel {index} no existe"
+            ),
             Remedy::FixFencing(fix),
         ));
     }
@@ -275,7 +288,7 @@ fn gap(cluster: &ClusterState, node: &str, nodes: &[String], all: &[Device]) -> 
     let own: Vec<&Device> = all.iter().filter(|device| device.is_for(node)).collect();
     if let Some(why) = no_watchdog(cluster, node).filter(|_| own.iter().all(|own| own.id == fencer::WATCHDOG))
     {
-        return Some((Gap::NoWatchdog { reason: why.into() }, Remedy::ShowSbd));
+        return Some((text!("{why}", "no tiene un watchdog utilizable ({why})"), Remedy::ShowSbd));
     }
     if own.is_empty() {
         return (!has_watchdogs(cluster)).then(|| {
@@ -284,13 +297,16 @@ fn gap(cluster: &ClusterState, node: &str, nodes: &[String], all: &[Device]) -> 
                 .or_else(|| misspelt_target(node, nodes, all))
                 .or_else(|| all.iter().find_map(|device| missing_port(node, nodes, device)))
                 .or_else(|| all.iter().find_map(|device| unknown_targets(nodes, device)))
-                .unwrap_or((Gap::NoDevice, Remedy::ShowFenceDevices))
+                .unwrap_or((
+                    text!("no fence device targets it", "ningún dispositivo lo tiene como destino"),
+                    Remedy::ShowFenceDevices,
+                ))
         });
     }
-    if let Some(device) = own.first().filter(|_| own.iter().all(|device| device.is_disabled)) {
+    if let Some(Device { id, .. }) = own.first().filter(|_| own.iter().all(|device| device.is_disabled)) {
         return Some((
-            Gap::Disabled { device: device.id.clone() },
-            Remedy::EnableFenceDevice(device.id.clone()),
+            text!("{id} is disabled", "{id} está deshabilitado"),
+            Remedy::EnableFenceDevice(id.clone()),
         ));
     }
     let is_useless = |device: &Device| device.is_disabled || device.failure.is_some();
@@ -302,8 +318,9 @@ fn gap(cluster: &ClusterState, node: &str, nodes: &[String], all: &[Device]) -> 
         |device: &Device| !others.is_empty() && others.iter().all(|other| device.missing_on.contains(other));
     let working: Vec<&&Device> = own.iter().filter(|device| !is_useless(device)).collect();
     if let Some(device) = working.first().filter(|_| working.iter().all(|device| is_out_of_reach(device))) {
-        let gap =
-            Gap::AgentMissing { agent: device.agent.clone(), nodes: others.into_iter().cloned().collect() };
+        let agent = &device.agent;
+        let others = others.into_iter().cloned().collect::<Vec<_>>().join(", ");
+        let gap = text!("{agent} is not installed on {others}", "{agent} no está instalado en {others}");
         return Some((gap, Remedy::InstallFenceAgents { device: device.id.clone() }));
     }
     let broken = own.iter().find_map(|device| Some((&device.id, device.failure.as_ref()?)));
@@ -312,11 +329,12 @@ fn gap(cluster: &ClusterState, node: &str, nodes: &[String], all: &[Device]) -> 
         Some(operation) => Remedy::RaiseFenceTimeout { device: id.clone(), operation },
         None => Remedy::RecheckFenceDevice(id.clone()),
     };
-    Some((Gap::Failed { device: id.clone(), exit_reason: failure.exit_reason.clone() }, remedy))
+    let reason = failure.exit_reason.as_deref().unwrap_or("no reason given");
+    Some((text!("{id} has failed ({reason})", "{id} ha fallado ({reason})"), remedy))
 }
 
 /// Detects a typing error where a device names this node.
-fn misspelt_target(node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy)> {
+fn misspelt_target(node: &str, nodes: &[String], all: &[Device]) -> Option<(Text, Remedy)> {
     all.iter().find_map(|device| {
         let id = &device.id;
         if let Some(wrong) = malformed_mapping(node, device) {
@@ -325,7 +343,13 @@ fn misspelt_target(node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap,
                 Some(right) => set(id, "pcmk_host_map", &format!("\"{right}\"")),
                 None => Remedy::ShowFenceDevice(id.clone()),
             };
-            return Some((Gap::MalformedMapping { device: id.clone(), mapping: wrong }, remedy));
+            return Some((
+                text!(
+                    "'{wrong}' in the pcmk_host_map of {id} is not NODE:PORT",
+                    "'{wrong}' en pcmk_host_map de {id} no tiene la forma NODO:PUERTO"
+                ),
+                remedy,
+            ));
         }
         let named = device.nodes.as_ref()?;
         let is_known = |name: &str| nodes.iter().any(|node| node.eq_ignore_ascii_case(name));
@@ -339,24 +363,28 @@ fn misspelt_target(node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap,
             }
         };
         Some((
-            Gap::MisspeltTarget { device: id.clone(), target: meant.into() },
+            text!(
+                "{id} targets {meant}, which is not a cluster node",
+                "el destino {meant} de {id} no es un nodo del clúster"
+            ),
             set(id, option, &format!("\"{right}\"")),
         ))
     })
 }
 
 /// Detects a device none of whose targets is a node or resembles one.
-fn unknown_targets(nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
+fn unknown_targets(nodes: &[String], device: &Device) -> Option<(Text, Remedy)> {
     let named = device.nodes.as_ref().filter(|named| !named.is_empty())?;
     let is_node = |name: &String| nodes.iter().any(|node| node.eq_ignore_ascii_case(name));
     let (option, value) =
         if device.map.is_some() { ("pcmk_host_map", "\"NODE:PORT\"") } else { ("pcmk_host_list", "NODE") };
-    (!named.iter().any(is_node)).then(|| {
-        (
-            Gap::UnknownTargets { device: device.id.clone(), targets: named.clone() },
-            set(&device.id, option, value),
-        )
-    })
+    let id = &device.id;
+    let targets = named.join(", ");
+    let gap = text!(
+        "{id} targets {targets}, which matches no node name",
+        "ningún destino de {id} ({targets}) es un nodo del clúster"
+    );
+    (!named.iter().any(is_node)).then(|| (gap, set(id, option, value)))
 }
 
 /// Detects a device that is configured for a node but has no port for it, even though another device can fence that node.
@@ -364,15 +392,21 @@ fn wrong_port(nodes: &[String], devices: &[&Device]) -> Option<Protection> {
     let configured = devices.iter().filter(|device| device.nodes.is_some());
     configured.flat_map(|device| nodes.iter().map(move |node| (node, device))).find_map(|(node, device)| {
         let (gap, remedy) = missing_port(node, nodes, device)?;
-        Some(unprotected(Verdict::WrongPort { device: device.id.clone(), node: node.clone(), gap }, remedy))
+        let id = &device.id;
+        let problem =
+            text!("{id} cannot fence {node}: {gap}", "{id} no puede hacer fencing de {node}: {gap:#}");
+        Some(unprotected(Verdict::Misconfigured(problem), remedy))
     })
 }
 
 /// Detects a working device that has no port with the node's name or the mapped name.
-fn missing_port(node: &str, nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
+fn missing_port(node: &str, nodes: &[String], device: &Device) -> Option<(Text, Remedy)> {
     let (unlisted, id) = (device.missing_port(node)?, &device.id);
     let Some(plugs) = &device.missing_ports.listed else {
-        return Some((Gap::NoTargetList { device: id.clone() }, set(id, "pcmk_host_list", "NODE")));
+        return Some((
+            text!("{id} has no known targets", "{id} no indica sus nodos de destino"),
+            set(id, "pcmk_host_list", "NODE"),
+        ));
     };
     // Only a port with the node's short name is suggested, because any other might power off a different host.
     let plug = |node: &str| {
@@ -390,7 +424,10 @@ fn missing_port(node: &str, nodes: &[String], device: &Device) -> Option<(Gap, R
     let map: Vec<String> = written.iter().map(mapping).chain(lacking).collect();
     let wanted = unlisted.plug.as_deref().unwrap_or(node).to_string();
     Some((
-        Gap::NoSuchPort { device: id.clone(), ports: plugs.clone(), wanted },
+        text!(
+            "{id} has ports {plugs}, but none named {wanted}",
+            "{id} no tiene el puerto {wanted}; sus puertos son {plugs}"
+        ),
         set(id, "pcmk_host_map", &format!("\"{}\"", map.join(";"))),
     ))
 }
@@ -449,19 +486,26 @@ fn levels(cluster: &ClusterState, node: &str) -> Vec<Level> {
 }
 
 /// The problem of the first level, if every level has a device that cannot fence the node.
-fn useless_levels(node: &str, levels: &[Level], all: &[Device]) -> Option<(Gap, Remedy)> {
+fn useless_levels(node: &str, levels: &[Level], all: &[Device]) -> Option<(Text, Remedy)> {
     let gap = |(level, _, devices): &Level| {
         let mut devices = devices.iter().filter_map(|id| all.iter().find(|device| device.id == *id));
         let unusable = devices.find(|device| device.is_disabled || !device.is_for(node))?;
-        let (level, device) = (*level, unusable.id.clone());
+        let device = unusable.id.clone();
         Some(match unusable.is_disabled {
             true => (
-                Gap::LevelDeviceDisabled { level, device: device.clone() },
+                text!(
+                    "{device} in fencing level {level} is disabled",
+                    "el dispositivo {device} del nivel {level} está deshabilitado"
+                ),
                 Remedy::EnableFenceDevice(device),
             ),
-            false => {
-                (Gap::LevelDeviceUnsuited { level, device: device.clone() }, Remedy::ShowFenceDevice(device))
-            }
+            false => (
+                text!(
+                    "{device} in fencing level {level} does not target it",
+                    "el dispositivo {device} del nivel {level} no lo tiene como destino"
+                ),
+                Remedy::ShowFenceDevice(device),
+            ),
         })
     };
     levels.iter().map(gap).collect::<Option<Vec<_>>>()?.into_iter().next()
@@ -504,14 +548,47 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
     let last_failure = failed.and_then(|event| event.exit_reason.clone());
     let mut waits = own.iter().filter_map(|event| event.wait.as_ref());
     let attempt = waits.find_map(|wait| Some((wait.device.clone()?, wait.node.clone())));
-    let progress = match (attempt, last_failure) {
-        (Some((device, delegate)), last_failure) => Progress::Trying { device, delegate, last_failure },
-        (None, Some(exit_reason)) => Progress::Failed { exit_reason },
-        (None, None) if !cluster.config.options.has_quorum => Progress::NoQuorum,
-        (None, None) => Progress::NotStarted,
+
+    let mut progress = match (&attempt, &last_failure) {
+        (Some((device, Some(delegate))), _) => text!(
+            "fencing with {device} is in progress on {delegate}",
+            "se está intentando con {device} desde {delegate}"
+        ),
+        (Some((device, None)), _) => {
+            text!("fencing with {device} is in progress", "se está intentando con {device}")
+        }
+        (None, Some(reason)) => {
+            text!("the last attempt failed: {reason}", "el último intento falló: {reason}")
+        }
+        _ if !cluster.config.options.has_quorum => {
+            text!("fencing requires quorum", "sin quórum no se hace fencing")
+        }
+        _ => text!("fencing has not started yet", "aún no ha comenzado"),
     };
+    if let (Some(_), Some(reason)) = (&attempt, &last_failure) {
+        progress = text!(
+            "{progress}; the previous attempt failed: {reason}",
+            "{progress:#}; el intento anterior falló: {reason}"
+        );
+    }
+    let may_be_off = may_be_off(cluster, node);
+    if !may_be_off {
+        progress =
+            text!("{progress}. It may still be running", "{progress:#}. Puede que el nodo siga encendido");
+    }
+
     let since = since_s.map(|since_s| crate::time_text(since_s, cluster.config.settings.zone));
-    PendingFencing { node: name.into(), since, progress, may_be_off: may_be_off(cluster, node) }
+    let since = since.map(|time| text!(" since {time}", " desde {time}")).unwrap_or_default();
+    PendingFencing {
+        node: name.into(),
+        summary: text!(
+            "{name} is waiting to be fenced{since}, so its resources cannot be recovered",
+            "El fencing de {name} está pendiente{since:#} y sus recursos no se pueden recuperar"
+        ),
+        progress,
+        remedy: (last_failure.is_some() && may_be_off).then(|| Remedy::FenceNode(name.into())),
+        last_resort: may_be_off.then(|| Remedy::ConfirmPending(name.into())),
+    }
 }
 
 #[cfg(test)]

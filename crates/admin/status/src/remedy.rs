@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use base::{Text, text};
 use fencer::lint::{Fix, Shell};
 
 use crate::fencing_delay::FencingDelay;
@@ -40,6 +41,8 @@ pub enum Remedy {
     ShowHealthAttributes,
     ShowQuorum,
     ShowMissingNodes,
+    /// For a partition without quorum.
+    FindMissingNodes,
     ShowMembers,
     UnblockQuorum,
     StartNode(String),
@@ -110,6 +113,12 @@ pub enum Remedy {
     Protect,
     ProtectWithWitness,
     TestNotification(String),
+    ShowEvents(String),
+    ShowQuorumDevice,
+    SkipWaitForAll,
+    Verify,
+    /// Advice that is not a single command.
+    Manual(Text),
 }
 
 impl Remedy {
@@ -135,7 +144,9 @@ impl Remedy {
             Self::ShowHealthAttributes => {
                 "cibadmin --query --xpath \"//nvpair[starts-with(@name,'#health')]\"".into()
             }
-            Self::ShowQuorum | Self::ShowMissingNodes => "corosync-quorumtool".into(),
+            Self::ShowQuorum | Self::ShowMissingNodes | Self::FindMissingNodes => {
+                "corosync-quorumtool".into()
+            }
             Self::ShowMembers => "pcs status --full".into(),
             Self::UnblockQuorum => "pcs quorum unblock".into(),
             Self::StartNode(node) => format!("pcs cluster start {node}"),
@@ -183,44 +194,85 @@ impl Remedy {
                 "sed -i '/^[[:space:]]*two_node:/d' /etc/corosync/corosync.conf; pcs cluster sync".into()
             }
             Self::TestNotification(id) => format!("relevo notify test {id}"),
+            Self::ShowEvents(id) => format!("relevo events {id}"),
+            Self::Manual(advice) => advice.to_string(),
+            Self::ShowQuorumDevice => "pcs quorum device status".into(),
+            Self::SkipWaitForAll => "pcs quorum update wait_for_all=0".into(),
+            Self::Verify => "crm_verify -LV".into(),
             Self::Protect => "relevo protect".into(),
             Self::ProtectWithWitness => "relevo protect --witness HOST".into(),
         }
     }
 
     /// What the user should know before running the command.
-    pub fn note(&self) -> Option<String> {
-        let note = match self {
-            Self::ShowUtilization(id) => {
-                return Some(format!(
-                    "shows node capacities; for the requirements: pcs resource utilization {id}"
-                ));
+    pub fn note(&self) -> Option<Text> {
+        Some(match self {
+            Self::ShowUtilization(id) => text!(
+                "shows node capacities; for the requirements: pcs resource utilization {id}",
+                "muestra las capacidades; para los requisitos: pcs resource utilization {id}"
+            ),
+            Self::RepairFenceDevice { node, .. } => text!(
+                "after fixing it: pcs stonith history cleanup {node}",
+                "tras repararlo: pcs stonith history cleanup {node}"
+            ),
+            Self::FindMissingNodes => text!(
+                "then check the network and the missing nodes, which may still be running",
+                "después revise la red y los nodos que faltan, que pueden seguir en marcha"
+            ),
+            Self::EnableAtBoot => text!(
+                "or, if this is intended: relevo warnings silence boot",
+                "o, si es intencionado: relevo warnings silence boot"
+            ),
+            Self::CleanUpResource(_) => text!("after fixing the cause", "tras corregir la causa"),
+            Self::ListWatchdogs => text!(
+                "on that node; load the watchdog's driver if none is listed",
+                "en ese nodo; si no aparece ninguno, cargue el controlador del watchdog"
+            ),
+            Self::ShowDisk(_) => text!(
+                "on that node; then reconnect the disk",
+                "en ese nodo; después vuelva a conectar el disco"
+            ),
+            Self::SetUpSbdDisks { .. } | Self::SkipWaitForAll => {
+                text!("while the cluster is stopped", "con el clúster detenido")
             }
-            Self::EnableAtBoot => "or, if this is intended: relevo warnings silence boot",
-            Self::CleanUpResource(_) => "after fixing the cause",
-            Self::ListWatchdogs => "on that node; load the watchdog's driver if none is listed",
-            Self::ShowDisk(_) => "on that node; then reconnect the disk",
-            Self::SetUpSbdDisks { .. } => "while the cluster is stopped",
-            Self::SetSbdTimeout(_) => "then restart the cluster and set stonith-watchdog-timeout again",
-            Self::RepairFenceDevice { node, .. } => {
-                return Some(format!("after fixing it: pcs stonith history cleanup {node}"));
+            Self::SetSbdTimeout(_) => text!(
+                "then restart the cluster and set stonith-watchdog-timeout again",
+                "después reinicie el clúster y vuelva a definir stonith-watchdog-timeout"
+            ),
+            Self::ShowConstraints => text!("shows the constraints", "muestra las restricciones"),
+            Self::ShowAttributes => text!("shows the node attributes", "muestra los atributos de los nodos"),
+            Self::ShowPromotionScores => text!(
+                "shows the promotion scores and other node attributes",
+                "muestra las puntuaciones de promoción y los demás atributos del agente"
+            ),
+            Self::ShowHealthAttributes => {
+                text!("shows the health attributes", "muestra los atributos de salud")
             }
-            Self::ShowConstraints => "shows the constraints",
-            Self::ShowAttributes => "shows the node attributes",
-            Self::ShowPromotionScores => "shows the promotion scores and other node attributes",
-            Self::ShowHealthAttributes => "shows the health attributes",
-            Self::ShowMissingNodes => "shows the members and votes",
-            Self::ShowMembers => "shows the members and the fencing history",
-            Self::UnblockQuorum => "only after verifying that the missing nodes are powered off",
-            Self::FenceNode(_) => "if fencing has failed, after fixing the fence device",
-            Self::ConfirmUnclean(_) => "only after verifying that it is powered off",
-            Self::ConfirmPending(_) => "only after verifying that it is powered off",
-            Self::CreateFenceDevice => {
-                "or, at the risk of split brain, pcs property set stonith-enabled=false"
+            Self::ShowMissingNodes => {
+                text!("shows the members and votes", "muestra los miembros y los votos")
             }
+            Self::ShowMembers => text!(
+                "shows the members and the fencing history",
+                "muestra los miembros y el historial de fencing"
+            ),
+            Self::UnblockQuorum => text!(
+                "only after verifying that the missing nodes are powered off",
+                "solo si ha comprobado que los nodos que faltan están apagados"
+            ),
+            Self::FenceNode(_) => text!(
+                "if fencing has failed, after fixing the fence device",
+                "si el fencing ha fallado, después de reparar el dispositivo"
+            ),
+            Self::ConfirmUnclean(_) | Self::ConfirmPending(_) => text!(
+                "only after verifying that it is powered off",
+                "solo si ha comprobado que el nodo está apagado"
+            ),
+            Self::CreateFenceDevice => text!(
+                "or, at the risk of split brain, pcs property set stonith-enabled=false",
+                "o, con riesgo de split brain, pcs property set stonith-enabled=false"
+            ),
             _ => return None,
-        };
-        Some(note.into())
+        })
     }
 
     /// The resource that the command acts on.

@@ -1,10 +1,8 @@
 //! Warnings, and the buttons that lead from a remedy to its form or view.
 
 use maud::{Markup, html};
-use snapshot::{Warning, WarningKind, Weight};
+use snapshot::{Code, Finding, Severity};
 use status::Remedy;
-use status::protection::Verdict;
-use status::silenced::Topic;
 
 use crate::components::{act, act_named, act_on, remedy};
 use crate::language::say;
@@ -72,7 +70,7 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
         R::ShowConstraints => {
             go(View::Constraints(Filter::default()), l.say("View constraints", "Ver las restricciones"))
         }
-        R::ShowQuorum | R::ShowMissingNodes | R::ShowMembers => {
+        R::ShowQuorum | R::ShowMissingNodes | R::FindMissingNodes | R::ShowMembers => {
             go(View::Nodes, l.say("View nodes", "Ver los nodos"))
         }
         R::StartNode(node) => on("node-start", node),
@@ -99,20 +97,20 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
     })
 }
 
-pub fn warning(viewer: &Viewer, view: &View, warning: &Warning) -> Markup {
+pub fn warning(viewer: &Viewer, view: &View, warning: &Finding) -> Markup {
     let l = viewer.language;
-    let tone = if warning.weight == Weight::Serious { Tone::Bad } else { Tone::Warn };
+    let tone = if warning.severity >= Severity::Serious { Tone::Bad } else { Tone::Warn };
     html! {
         li class={ "notice " (tone.class()) } {
             p { span.symbol aria-hidden="true" { (tone.symbol()) } (warning.text(l)) "." }
-            @if matches!(&warning.kind, WarningKind::Unprotected(verdict) if !matches!(verdict, Verdict::Failing { .. } | Verdict::DeviceFailed { .. })) {
+            @if matches!(warning.remedy, Some(Remedy::ListFenceAgents)) {
                 a.a href=(View::Fencing.address()) { (l.say("Configure fencing", "Configurar el fencing")) }
-            } @else if matches!(warning.kind, WarningKind::NotificationFailed { .. }) {
+            } @else if warning.code == Code::Notification {
                 a.a href=(View::Notifications.address()) { (l.say("View notifications", "Ver las notificaciones")) }
             } @else if let Some(next) = &warning.remedy {
                 (fix(viewer, view, next))
             }
-            @if let Some(Remedy::ConfirmPending(node)) = warning.last_resort() {
+            @if let Some(Remedy::ConfirmPending(node)) = warning.last_resort.clone() {
                 details.last-resort {
                     summary { (l.say("If fencing cannot be repaired", "Si no se puede reparar el fencing")) }
                     p { (say!(l, "Power off {node} yourself and verify that it is off. Only then confirm it.", "Apague {node} usted mismo y compruebe que está apagado. Confírmelo solo entonces.")) }
@@ -120,7 +118,7 @@ pub fn warning(viewer: &Viewer, view: &View, warning: &Warning) -> Markup {
                 }
             }
             // Each node reports only its own start at boot, so that warning is silenced for all of them.
-            @if let Some(key) = warning.key().map(|key| if key.topic == Topic::Boot { key.for_all() } else { key }) {
+            @if let Some(key) = warning.key().map(|key| if key.code == Code::Boot { key.for_all() } else { key }) {
                 span.minor { (act_on(viewer, view, "silence", &key.to_string())) }
             }
         }

@@ -2,7 +2,7 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use snapshot::health::Level;
-use snapshot::{Snapshot, WarningKind};
+use snapshot::{Code, Snapshot};
 
 use crate::components::{act_on, pill};
 use crate::language::say;
@@ -184,7 +184,7 @@ fn summary(l: Language, snapshot: &Snapshot) -> Markup {
         @if offline > 0 { (pill(Tone::Warn, &say!(l, "{offline} of {nodes} nodes offline", "{offline} de {nodes} nodos fuera de línea"))) }
         @if views::is_fencing_failing(snapshot) {
             (pill(Tone::Bad, l.say("Fencing is failing", "El fencing falla")))
-        } @else if snapshot.warnings.iter().any(|warning| matches!(warning.kind, WarningKind::Unprotected(_))) {
+        } @else if snapshot.findings.iter().any(|it| it.code == Code::Protection) {
             span.wide-only { (pill(Tone::Warn, if snapshot.is_fencing_off { l.say("Fencing disabled", "Fencing deshabilitado") } else { l.say("Fencing incomplete", "Fencing incompleto") })) }
         }
     }

@@ -307,6 +307,18 @@ pub fn event(l: Language, event: &Event) -> String {
             "A probe found {id} running on {node}.",
             "Un sondeo encontró {id} en ejecución en {node}."
         ),
+        EventKind::Check { resource } => match &event.failure {
+            Some(reason) => say!(
+                l,
+                "{resource} on {node}: the check failed: {reason}.",
+                "{resource} en {node}: la comprobación falló: {reason}."
+            ),
+            None => say!(
+                l,
+                "{resource} on {node}: the check passes again.",
+                "{resource} en {node}: la comprobación vuelve a superarse."
+            ),
+        },
         EventKind::Attribute { name, to: Some(value), .. } => {
             say!(
                 l,

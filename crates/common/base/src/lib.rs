@@ -19,6 +19,7 @@ mod score;
 mod secret;
 pub mod shell;
 mod task;
+mod text;
 
 pub use boolean::{is_true, parse_bool};
 pub use exit::{CibError, ExitCode};
@@ -37,6 +38,7 @@ pub use secret::{
     is_password_name, is_secret_name, restore_embedded_secrets, shown_argument, shown_value,
 };
 pub use task::Task;
+pub use text::Text;
 
 /// The feature set that Relevo announces and records in histories, which is that of Pacemaker 2.1.5.
 pub const CRM_FEATURE_SET: &str = "3.16.1";

@@ -3,7 +3,7 @@
 //! Each part has the meta attribute [`OWNER`]. In the legacy layout, which has no such attribute, the checks of the address
 //! `ID` are named `ID-link`, `ID-check` and `ID-gateway`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use xml::Document;
@@ -214,6 +214,17 @@ pub fn all(cib: &Document) -> Vec<VirtualIp<'_>> {
         found.push(vip);
     }
     found
+}
+
+/// The primitives that only support a virtual IP. Relevo's own displays omit them unless they fail.
+pub fn helpers(cib: &Document) -> BTreeSet<String> {
+    let mut ids = BTreeSet::new();
+    for vip in all(cib) {
+        let others = vip.members.iter().filter(|(part, _)| *part != Part::Address);
+        ids.extend(others.map(|(_, member)| member.id().to_string()));
+        ids.extend(vip.checks.iter().map(|check| check.resource.id().to_string()));
+    }
+    ids
 }
 
 /// For each resource, the node attributes on which the bans of `relevo vip` depend.

@@ -28,8 +28,9 @@ const HEALTH: &str = "#health";
 pub(crate) struct Pending(BTreeMap<(String, String), VecDeque<Entry>>);
 
 impl Pending {
-    /// Remembers how the transient attributes of two versions of the CIB differ.
-    pub fn compare(&mut self, before: &Document, after: &Document, at_ms: i64) {
+    /// Remembers how the transient attributes of two versions of the CIB differ. Returns their nodes and names.
+    pub fn compare(&mut self, before: &Document, after: &Document, at_ms: i64) -> Vec<(String, String)> {
+        let mut changed = Vec::new();
         for state in node_states(after) {
             // A node that leaves loses all its attributes at once, and its leaving is an event already.
             let old = node_states(before).find(|old| old.attr("id") == state.attr("id"));
@@ -43,12 +44,12 @@ impl Pending {
             for name in new.keys().chain(removed).filter(|name| old.get(*name) != new.get(*name)) {
                 let [from, to] = [&old, &new].map(|values| values.get(name).map(|value| shown(name, value)));
                 let event = Event::Attribute { node: node.into(), name: name.to_string(), from, to };
-                self.remember(
-                    (node.into(), name.to_string()),
-                    Entry { at_ms, event, is_late: true, id: None },
-                );
+                let key = (node.to_string(), name.to_string());
+                self.remember(key.clone(), Entry { at_ms, event, is_late: true, id: None });
+                changed.push(key);
             }
         }
+        changed
     }
 
     fn remember(&mut self, key: (String, String), entry: Entry) {
@@ -201,7 +202,9 @@ mod tests {
 
     fn after(states: &[&str]) -> Pending {
         let mut pending = Pending::default();
-        states.windows(2).for_each(|pair| pending.compare(&cib(pair[0]), &cib(pair[1]), 0));
+        for pair in states.windows(2) {
+            pending.compare(&cib(pair[0]), &cib(pair[1]), 0);
+        }
         pending
     }
 

@@ -25,6 +25,8 @@ pub struct Formatter {
     fence_reasons: BTreeMap<String, String>,
     /// Nodes that were members when their fencing was requested.
     fence_targets: BTreeSet<String>,
+    /// The primitives that only support a virtual IP.
+    helpers: BTreeSet<String>,
 }
 
 /// The effect of an entry on resources.
@@ -47,13 +49,41 @@ pub struct Effect {
 }
 
 impl Formatter {
+    /// A formatter that knows the helpers which the DC has named in these entries.
+    #[must_use]
+    pub fn for_log(entries: &[Entry]) -> Formatter {
+        let mut formatter = Formatter::default();
+        formatter.learn_helpers(entries);
+        formatter
+    }
+
+    pub fn learn_helpers(&mut self, entries: &[Entry]) {
+        for entry in entries {
+            if let Event::Health(report) = &entry.event {
+                self.helpers.extend(report.helpers.iter().cloned());
+            }
+        }
+    }
+
+    /// The helper whose routine work an entry reports. Lists for people omit such entries.
+    #[must_use]
+    pub fn helper_of(&self, entry: &Entry) -> Option<&String> {
+        match &entry.event {
+            Event::Operation { resource: id, failure: None, .. }
+            | Event::Found { resource: id, .. }
+            | Event::Attribute { name: id, .. } => self.helpers.get(id),
+            _ => None,
+        }
+    }
+
     /// Formats an entry as one line.
     pub fn format(&mut self, entry: &Entry) -> String {
         one_line(&self.sentence(entry))
     }
 
     fn sentence(&mut self, entry: &Entry) -> String {
-        let effect = self.track(entry);
+        let mut effect = self.track(entry);
+        effect.ran.retain(|id| !self.helpers.contains(id));
         match &entry.event {
             Event::Started { node } | Event::Joined { node } if effect.is_back => {
                 format!("Pacemaker restarted on {node}")
@@ -67,6 +97,10 @@ impl Formatter {
             Event::Attribute { node, name, from, to } => {
                 attribute_change(node, name, from.as_deref(), to.as_deref())
             }
+            Event::Check { resource, node, failure } => match failure {
+                Some(reason) => format!("{resource} on {node}: the check failed: {reason}"),
+                None => format!("{resource} on {node}: the check passes again"),
+            },
             Event::Started { node } => format!("the cluster was started on {node}"),
             Event::Stopped { node } => format!("the cluster was stopped on {node}"),
             Event::Joined { node } => format!("{node} joined the cluster"),
@@ -138,7 +172,8 @@ impl Formatter {
                 Effect { is_back, ..Effect::default() }
             }
             Event::Started { node } | Event::Stalled { node } => {
-                let is_back = std::mem::take(self).crashed.contains(node);
+                let is_back = self.crashed.contains(node);
+                *self = Formatter { helpers: std::mem::take(&mut self.helpers), ..Formatter::default() };
                 Effect { is_back, ..Effect::default() }
             }
             Event::Crashed { node } => {
@@ -363,6 +398,7 @@ mod tests {
             failure: None,
             is_address: false,
             active: None,
+            interval_ms: None,
         }
     }
 
@@ -443,6 +479,7 @@ mod tests {
             failure,
             is_address: false,
             active: None,
+            interval_ms: None,
         };
         let all = [
             (1_000, operation("vip", "stop", "n2", 200)),
@@ -504,6 +541,7 @@ mod tests {
             failure: Some(reason.into()),
             is_address: false,
             active: None,
+            interval_ms: None,
         }
     }
 

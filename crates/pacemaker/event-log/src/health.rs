@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use base::{Text, text};
 use serde::{Deserialize, Serialize};
 
 use crate::one_line;
@@ -76,6 +77,7 @@ pub enum Reason {
     },
     /// An address stays where a check fails, although the problem's node passes all checks.
     Pinned,
+    /// It is down if it fails within one monitor interval of each start.
     Flapping {
         failures: usize,
     },
@@ -92,6 +94,7 @@ pub enum Reason {
     Unreadable,
     NoQuorum,
     NoDc,
+    /// With a detail, the link is up but loses packets.
     LinkDown {
         link: u8,
         peer: String,
@@ -117,12 +120,27 @@ pub struct Problem {
     pub node: Option<String>,
     /// What an agent or a check has reported.
     pub detail: Option<String>,
+    /// The text of the finding that has its root cause, if that says more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub explanation: Option<String>,
+    /// The remedy of that finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<String>,
 }
 
 impl Problem {
     #[must_use]
     pub fn new(level: Level, reason: Reason) -> Problem {
-        Problem { level, origin: Origin::Fault, reason, resource: None, node: None, detail: None }
+        Problem {
+            level,
+            origin: Origin::Fault,
+            reason,
+            resource: None,
+            node: None,
+            detail: None,
+            explanation: None,
+            remedy: None,
+        }
     }
 
     #[must_use]
@@ -155,83 +173,109 @@ impl Problem {
         matches!(self.reason, Reason::NodeOffline | Reason::NodeUnclean)
     }
 
-    /// What an administrator can safely do about it.
+    /// What is wrong, without the detail.
     #[must_use]
-    pub fn next_step(&self) -> String {
+    pub fn summary(&self) -> Text {
+        let id = self.resource.as_deref().unwrap_or("the cluster");
         let node = self.node.as_deref().unwrap_or_default();
-        match (&self.reason, &self.resource) {
-            (Reason::CheckFailed { since_ms: None }, _) => {
-                format!("relevo vip shows the checks and the network faults of {node}")
+        match &self.reason {
+            Reason::NotRunning if self.origin == Origin::Transition && self.detail.is_none() => {
+                text!("{id} is being started", "{id} se está iniciando")
             }
-            (Reason::CheckFailed { .. }, _) => {
-                format!("repair the service on {node}; relevo vip shows its checks")
+            Reason::NotRunning => text!("{id} is unavailable", "{id} no está disponible"),
+            Reason::NoPrimary => {
+                text!("{id} has no promoted instance", "{id} no tiene ninguna instancia promovida")
             }
-            (Reason::MayRunTwice, _) => "repair the cluster network, or power off one of the nodes".into(),
-            (Reason::NoFailover, _) => "relevo warnings".into(),
-            (Reason::Flapping { .. }, Some(resource)) => format!("relevo events {resource}"),
-            (_, Some(resource)) => format!("relevo why {resource}"),
-            (Reason::NodeOffline, _) => {
-                format!(
-                    "check {node} and its network; if it is to stay away: relevo warnings silence node:{node}"
+            Reason::MissingInstances { active, wanted } => {
+                text!("{id} has {active} of {wanted} instances", "{id} tiene {active} de {wanted} instancias")
+            }
+            Reason::NoFailover => {
+                text!("{id} has no node to fail over to", "{id} no tiene ningún nodo al que conmutar")
+            }
+            Reason::RunsTwice { nodes } => {
+                let nodes = Text { english: nodes.join(" and "), spanish: nodes.join(" y ") };
+                text!(
+                    "{id} was found active on {nodes} at the same time",
+                    "{id} se encontró activo a la vez en {nodes:#}"
                 )
             }
-            (Reason::NoQuorum | Reason::LastVote, _) => "corosync-quorumtool".into(),
-            (Reason::LinkDown { .. }, _) => format!("on {node}: corosync-cfgtool -s"),
-            (Reason::DiskFull { path }, _) => format!("on {node}: df {path}"),
-            _ => "pcs status --full".into(),
+            Reason::MayRunTwice => text!(
+                "{id} may be running on both {node} and a node that is cut off or hung",
+                "{id} puede estar activo a la vez en {node} y en un nodo aislado o bloqueado"
+            ),
+            Reason::Unconfirmed => text!("the state of {id} is unknown", "se desconoce el estado de {id}"),
+            Reason::Unmonitored => text!(
+                "{id} is in maintenance and is not monitored",
+                "{id} está en mantenimiento y no se supervisa"
+            ),
+            Reason::FailureIgnored => text!(
+                "{id} has a failure that is configured to be ignored",
+                "{id} tiene un fallo que se ignora por configuración"
+            ),
+            Reason::CheckFailed { .. } => {
+                text!("the check of {id} failed on {node}", "la comprobación de {id} falló en {node}")
+            }
+            Reason::Pinned => text!(
+                "{node} passes the checks, but the configuration keeps {id} from moving there",
+                "{node} supera las comprobaciones, pero la configuración impide mover {id} allí"
+            ),
+            Reason::Flapping { .. } if self.level == Level::Down => {
+                text!("{id} fails after every start", "{id} falla tras cada inicio")
+            }
+            Reason::Flapping { failures } => text!(
+                "{id} keeps failing ({failures} times so far)",
+                "{id} falla repetidamente ({failures} veces hasta ahora)"
+            ),
+            Reason::FenceDeviceFailed => {
+                text!("fence device {id} has failed", "el dispositivo de fencing {id} ha fallado")
+            }
+            Reason::NodeOffline => text!("node {node} is offline", "el nodo {node} está fuera de línea"),
+            Reason::NodeUnclean if self.detail.is_some() => text!(
+                "node {node} is unclean and cannot be fenced",
+                "no es posible el fencing del nodo {node}"
+            ),
+            Reason::NodeUnclean => {
+                text!("node {node} is unclean", "el nodo {node} está pendiente de fencing")
+            }
+            Reason::NoQuorum => text!("this partition has no quorum", "esta partición no tiene quórum"),
+            Reason::NodeUnhealthy => text!("node {node} is unhealthy", "el nodo {node} no está sano"),
+            Reason::Unfenceable => text!("fencing would fail", "el fencing fallaría"),
+            Reason::LastVote => {
+                text!("the loss of one node would cost quorum", "la pérdida de un nodo costaría el quórum")
+            }
+            Reason::Unreadable => {
+                text!("the daemon's findings cannot be read", "no se pueden leer los datos del demonio")
+            }
+            Reason::NoDc => text!("no DC has been elected", "no se ha elegido ningún DC"),
+            Reason::LinkDown { link, peer } if self.detail.is_some() => text!(
+                "link {link} from {node} to {peer} loses packets",
+                "el enlace {link} de {node} a {peer} pierde paquetes"
+            ),
+            Reason::LinkDown { link, peer } => text!(
+                "link {link} from {node} to {peer} is down",
+                "el enlace {link} de {node} a {peer} está caído"
+            ),
+            Reason::DiskFull { path } => text!(
+                "the file system of {path} on {node} is full",
+                "el sistema de archivos de {path} en {node} está lleno"
+            ),
+            Reason::Other => text!("{id} has a problem", "{id} tiene un problema"),
+        }
+    }
+
+    #[must_use]
+    pub fn describe(&self) -> Text {
+        let summary = self.summary();
+        match self.detail.as_deref().map(one_line) {
+            Some(detail) => text!("{summary} ({detail})", "{summary:#} ({detail})"),
+            None => summary,
         }
     }
 }
 
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let id = self.resource.as_deref().unwrap_or("the cluster");
-        let node = self.node.as_deref().unwrap_or_default();
-        match &self.reason {
-            Reason::NotRunning if self.origin == Origin::Transition && self.detail.is_none() => {
-                write!(f, "{id} is being started")
-            }
-            Reason::NotRunning => write!(f, "{id} is unavailable"),
-            Reason::NoPrimary => write!(f, "{id} has no promoted instance"),
-            Reason::MissingInstances { active, wanted } => {
-                write!(f, "{id} has {active} of {wanted} instances")
-            }
-            Reason::NoFailover => write!(f, "{id} has no node to fail over to"),
-            Reason::RunsTwice { nodes } => {
-                write!(f, "{id} was found active on {} at the same time", nodes.join(" and "))
-            }
-            Reason::MayRunTwice => {
-                write!(f, "{id} may be running on both {node} and a node that is cut off or hung")
-            }
-            Reason::Unconfirmed => write!(f, "the state of {id} is unknown"),
-            Reason::Unmonitored => write!(f, "{id} is in maintenance and is not monitored"),
-            Reason::FailureIgnored => write!(f, "{id} has a failure that is configured to be ignored"),
-            Reason::CheckFailed { .. } => write!(f, "the check of {id} failed on {node}"),
-            Reason::Pinned => {
-                write!(f, "{node} passes the checks, but the configuration keeps {id} from moving there")
-            }
-            Reason::Flapping { failures } => write!(f, "{id} keeps failing ({failures} times so far)"),
-            Reason::FenceDeviceFailed => write!(f, "fence device {id} has failed"),
-            Reason::NodeOffline => write!(f, "node {node} is offline"),
-            Reason::NodeUnclean if self.detail.is_some() => {
-                write!(f, "node {node} is unclean and cannot be fenced")
-            }
-            Reason::NodeUnclean => write!(f, "node {node} is unclean"),
-            Reason::NoQuorum => f.write_str("this partition has no quorum"),
-            Reason::NodeUnhealthy => write!(f, "node {node} is unhealthy"),
-            Reason::Unfenceable => f.write_str("fencing would fail"),
-            Reason::LastVote => f.write_str("the loss of one node would cost quorum"),
-            Reason::Unreadable => f.write_str("the daemon's findings cannot be read"),
-            Reason::NoDc => f.write_str("no DC has been elected"),
-            Reason::LinkDown { link, peer } => write!(f, "link {link} from {node} to {peer} is down"),
-            Reason::DiskFull { path } => write!(f, "the file system of {path} on {node} is full"),
-            Reason::Other => write!(f, "{id} is {}", self.level.name()),
-        }?;
-
-        match &self.detail {
-            Some(detail) => write!(f, " ({})", one_line(detail)),
-            None => Ok(()),
-        }
+        self.describe().fmt(f)
     }
 }
 

@@ -83,6 +83,12 @@ pub enum Event {
         from: Option<String>,
         to: Option<String>,
     },
+    /// A check has begun to fail on a node, or passes again. `resource` is its virtual IP, or the check itself if it has several.
+    Check {
+        resource: String,
+        node: String,
+        failure: Option<String>,
+    },
     /// The other nodes formed a ring without this one. It stalled, or they restarted within the token timeout.
     Stalled {
         node: String,
@@ -125,6 +131,9 @@ pub enum Event {
         /// For a failure of a clone instance: where the clone was active.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         active: Option<Active>,
+        /// For a failure of a recurring monitor: its interval.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        interval_ms: Option<u64>,
     },
     /// The last errors that the agent of a failed operation wrote. The entry has the id of that operation's.
     #[serde(rename = "agent-output")]
@@ -183,6 +192,13 @@ impl Event {
         }
     }
 
+    /// For a failed monitor: how long ago the previous one has passed, at most.
+    #[must_use]
+    pub fn since_last_monitor_ms(&self) -> Option<u64> {
+        let Event::Operation { interval_ms, took_ms, .. } = self else { return None };
+        interval_ms.map(|ms| ms.saturating_add(*took_ms))
+    }
+
     /// The problems that the DC has found, if it is an event that lists them.
     pub(crate) fn problems(&self) -> Option<&[health::Problem]> {
         match self {
@@ -195,7 +211,9 @@ impl Event {
     /// The texts that come from agents and checks, and may therefore contain secrets.
     pub fn agent_texts(&mut self) -> Vec<&mut String> {
         match self {
-            Event::Operation { failure, .. } | Event::Fenced { failure, .. } => failure.iter_mut().collect(),
+            Event::Operation { failure, .. }
+            | Event::Check { failure, .. }
+            | Event::Fenced { failure, .. } => failure.iter_mut().collect(),
             Event::Health(health::Report { faults: problems, .. })
             | Event::Decided(decision::Decision { problems, .. }) => {
                 problems.iter_mut().filter_map(|problem| problem.detail.as_mut()).collect()
@@ -208,7 +226,7 @@ impl Event {
     #[must_use]
     pub fn is_failure(&self) -> bool {
         match self {
-            Event::Operation { failure, .. } => failure.is_some(),
+            Event::Operation { failure, .. } | Event::Check { failure, .. } => failure.is_some(),
             Event::Notified(attempt) => attempt.failure.is_some(),
             Event::Fenced { action, failure, .. } => {
                 FenceAction::parse(action) != Some(FenceAction::On) || failure.is_some()

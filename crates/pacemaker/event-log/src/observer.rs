@@ -1,9 +1,10 @@
 //! Finds events in the messages by which nodes change the CIB.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use cib_model::status::{NodeState, Record};
+use cib_model::vip::{self, CheckResult, Level};
 use xml::{Document, Element};
 
 use crate::active::found_promoted;
@@ -30,6 +31,8 @@ pub struct Observer {
     /// The interval of the operation with which a resource has failed on a node, until it has a good result there.
     failed: HashMap<(String, String), Option<String>>,
     attributes: Pending,
+    /// The checks whose failure has been logged, by node and id.
+    failed_checks: HashSet<(String, String)>,
     remotes: Remotes,
 }
 
@@ -43,11 +46,13 @@ impl Observer {
         after: &Document,
         at_ms: i64,
     ) -> Vec<Entry> {
+        let mut entries = Vec::new();
         // Operation results are by far the most frequent messages, and they change no attribute.
         if !message.root_element().descendants().any(|element| element.name() == "lrm") {
-            self.attributes.compare(before, after, at_ms);
+            for (node, name) in self.attributes.compare(before, after, at_ms) {
+                entries.extend(self.check(after, node, name).map(|event| Entry::new(at_ms, event)));
+            }
         }
-        let mut entries = Vec::new();
         for (event, id) in self.operations(message, before) {
             if let Event::Operation { operation, took_ms, .. } = &event {
                 entries.extend(self.attributes.causes(
@@ -59,6 +64,24 @@ impl Observer {
             entries.push(Entry { id, ..Entry::new(at_ms, event) });
         }
         entries
+    }
+
+    /// The event for a changed node attribute, if that is the result of a check.
+    fn check(&mut self, cib: &Document, node: String, name: String) -> Option<Event> {
+        let result = CheckResult::read(cib, &node, &name);
+        let key = (node.clone(), name.clone());
+        let news = if self.failed_checks.contains(&key) { Level::Healthy } else { Level::Failed };
+        if result.level != Some(news) {
+            return None;
+        }
+
+        let mut owners = vip::all(cib);
+        owners.retain(|vip| vip.checks.iter().any(|check| check.resource.id() == name));
+        let resource = if owners.len() > 1 { name.as_str() } else { owners.first()?.id };
+        if !self.failed_checks.remove(&key) {
+            self.failed_checks.insert(key);
+        }
+        Some(Event::Check { resource: resource.into(), node, failure: result.problem() })
     }
 
     /// The events for the operation results in a message.
@@ -199,6 +222,10 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
             Some("IPaddr" | "IPaddr2" | "IPv6addr")
         ),
         active: None,
+        interval_ms: record
+            .attr("interval")
+            .and_then(|ms| ms.parse().ok())
+            .filter(|ms| is_monitor && *ms > 0),
     })
 }
 

@@ -5,12 +5,11 @@ use std::fmt;
 use cib_model::properties;
 use xml::Document;
 
+use crate::keys::{Code, Key, Silenced};
 use crate::{Level, Problem, Reason};
 
 /// The property with the [`PlannedStop`]s, separated by spaces.
 pub const PLANNED_STOPS: &str = "relevo-planned-stops";
-/// The property of `relevo warnings silence`.
-const SILENCED: &str = "relevo-silenced-warnings";
 /// For how long standby, maintenance and a planned stop hold back incidents.
 pub const PLANNED_WORK_S: i64 = 4 * 3_600;
 
@@ -47,32 +46,20 @@ impl fmt::Display for PlannedStop<'_> {
 
 /// The key with which `relevo warnings silence` accepts a problem. An outage has none.
 #[must_use]
-pub fn key(problem: &Problem) -> Option<String> {
-    let topic = topic(problem)?;
-    let subject = problem.resource.as_ref().or(problem.node.as_ref());
-    Some(subject.map_or(topic.into(), |subject| format!("{topic}:{subject}")))
-}
-
-fn topic(problem: &Problem) -> Option<&'static str> {
-    match problem.reason {
-        _ if problem.level > Level::Degraded => None,
-        Reason::NodeUnclean => None,
-        Reason::NoFailover => Some("no-survivor"),
-        Reason::LastVote => Some("last-vote"),
-        Reason::Unfenceable => Some("unfenceable"),
-        _ if problem.resource.is_some() => Some("degraded"),
-        _ => Some("node"),
-    }
+pub fn key(problem: &Problem) -> Option<Key> {
+    let code = match problem.reason {
+        _ if problem.level > Level::Degraded => return None,
+        Reason::NodeUnclean => return None,
+        Reason::NoFailover => Code::NoSurvivor,
+        Reason::LastVote => Code::LastVote,
+        Reason::Unfenceable => Code::Unfenceable,
+        _ if problem.resource.is_some() => Code::Degraded,
+        _ => Code::Node,
+    };
+    Some(Key { code, subject: problem.resource.clone().or(problem.node.clone()) })
 }
 
 /// `subjects` are the names under which the problem's resource or node may have been silenced.
-pub(crate) fn is_silenced(cib: &Document, problem: &Problem, subjects: &[&str]) -> bool {
-    topic(problem).is_some_and(|topic| has_key(cib, topic, subjects))
-}
-
-pub(crate) fn has_key(cib: &Document, topic: &str, subjects: &[&str]) -> bool {
-    let mut keys = properties::configured(cib, SILENCED).unwrap_or_default().split_whitespace();
-    keys.any(|key| {
-        key.split_once(':').map_or(key == topic, |(own, subject)| own == topic && subjects.contains(&subject))
-    })
+pub(crate) fn is_silenced(silenced: &Silenced, problem: &Problem, subjects: &[&str]) -> bool {
+    key(problem).is_some_and(|key| silenced.covers_any(key.code, subjects))
 }

@@ -27,14 +27,9 @@ pub(crate) struct Checks {
 
 impl Checks {
     pub fn of(state: &ClusterState) -> Checks {
-        let mut checks = Checks::default();
+        let mut checks = Checks { helpers: vip::helpers(&state.config.cib), ..Checks::default() };
         let lacks_node = state.nodes().any(|(node, own)| node.is_cluster_node() && !own.online);
         for vip in vip::all(&state.config.cib) {
-            let others =
-                vip.members.iter().filter(|(part, _)| *part != Part::Address).map(|(_, member)| *member);
-            checks
-                .helpers
-                .extend(others.chain(vip.checks.iter().map(|it| it.resource)).map(|it| it.id().to_string()));
             for part in vip.members.iter().map(|(_, it)| *it).chain(vip.checks.iter().map(|it| it.resource)) {
                 checks.owners.insert(part.id().into(), vip.leader.id().into());
             }

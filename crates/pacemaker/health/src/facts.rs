@@ -1,6 +1,6 @@
 //! What health depends on, but the CIB lacks. The keeper of the incidents gives its facts to all nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base::FenceAction;
 use event_log::decision::Occasion;
@@ -15,6 +15,8 @@ const FLAPPING_FAILURES: usize = 3;
 const STABLE_MS: i64 = 300_000;
 /// Failures within this time count once: several instances or monitors have noticed one fault.
 const SIMULTANEOUS_MS: i64 = 1_000;
+/// How long the cluster may take to begin the monitor after a start, and to report its result.
+const MONITOR_DELAY_MS: u64 = 3_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -24,10 +26,22 @@ enum Departure {
 }
 
 /// Failures without a stable period between them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Series {
     count: usize,
     last_ms: i64,
+    #[serde(default)]
+    crashes: Crashes,
+}
+
+/// The failed monitors since a resource last stayed up for a whole interval.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Crashes {
+    count: usize,
+    nodes: BTreeSet<String>,
+    /// For how long it must stay up after a start, and when it will have.
+    probation_ms: u64,
+    until_ms: Option<i64>,
 }
 
 /// Corosync's votes.
@@ -45,6 +59,8 @@ pub struct Votes {
 pub struct Facts {
     /// `None` if they are unknown, or if the quorum shrinks as nodes leave.
     pub votes: Option<Votes>,
+    /// The names in corosync.conf, by node id. The CIB lacks a node that has never joined.
+    pub configured_nodes: BTreeMap<String, String>,
     /// Why a node could not be fenced with the present devices.
     pub fencing_gap: Option<String>,
     /// How the devices have failed to fence a node that is online, unless they are known to have been repaired.
@@ -92,8 +108,17 @@ impl Facts {
             Event::Host { node, faults } => {
                 self.hosts.insert(node.clone(), faults.clone());
             }
-            Event::Operation { resource, operation, failure: Some(_), .. } if operation == "monitor" => {
-                self.count_failure(primitive_id(resource), entry.at_ms);
+            Event::Operation { resource, operation, node, took_ms, failure: Some(_), .. }
+                if operation == "monitor" =>
+            {
+                let crashes = &mut self.count_failure(primitive_id(resource), entry.at_ms).crashes;
+                if let Some(interval_ms) = entry.event.since_last_monitor_ms() {
+                    // Several monitors may report one crash, so only the first after a start counts.
+                    crashes.count += usize::from(crashes.until_ms.take().is_some() || crashes.count == 0);
+                    crashes.nodes.insert(node.clone());
+                    crashes.probation_ms =
+                        interval_ms.saturating_add(*took_ms).saturating_add(MONITOR_DELAY_MS);
+                }
             }
             Event::Operation { resource, operation, node, failure: Some(reason), .. }
                 if operation == "start" =>
@@ -107,6 +132,9 @@ impl Facts {
                 if let Some(nodes) = self.failed_starts.get_mut(primitive_id(resource)) {
                     nodes.remove(node);
                 }
+                if let Some(Series { crashes, .. }) = self.failures.get_mut(primitive_id(resource)) {
+                    crashes.until_ms = Some(entry.at_ms.saturating_add_unsigned(crashes.probation_ms));
+                }
             }
             Event::Decided(decision) if matches!(decision.occasion, Occasion::Attribute { .. }) => {
                 let down =
@@ -119,16 +147,24 @@ impl Facts {
         }
     }
 
-    fn count_failure(&mut self, resource: &str, at_ms: i64) {
-        let series = self.failures.entry(resource.into()).or_insert(Series { count: 1, last_ms: at_ms });
+    fn count_failure(&mut self, resource: &str, at_ms: i64) -> &mut Series {
+        let first = Series { count: 1, last_ms: at_ms, crashes: Crashes::default() };
+        let series = self.failures.entry(resource.into()).or_insert(first);
         if at_ms.saturating_sub(series.last_ms) >= SIMULTANEOUS_MS {
             series.count = series.count.saturating_add(1);
             series.last_ms = at_ms;
         }
+        series
     }
 
     pub(crate) fn expire(&mut self, now_ms: i64) {
-        self.failures.retain(|_, series| now_ms.saturating_sub(series.last_ms) < STABLE_MS);
+        for series in self.failures.values_mut() {
+            if series.crashes.until_ms.is_some_and(|until_ms| now_ms > until_ms) {
+                series.crashes = Crashes::default();
+            }
+        }
+        self.failures
+            .retain(|_, it| now_ms.saturating_sub(it.last_ms) < STABLE_MS || it.crashes.until_ms.is_some());
     }
 
     pub(crate) fn forget_recovered(&mut self, health: &Health) {
@@ -158,6 +194,7 @@ impl Facts {
     pub(crate) fn shift(&mut self, by_ms: i64) {
         for series in self.failures.values_mut() {
             series.last_ms = series.last_ms.saturating_add(by_ms);
+            series.crashes.until_ms = series.crashes.until_ms.map(|ms| ms.saturating_add(by_ms));
         }
     }
 
@@ -179,6 +216,12 @@ impl Facts {
 
     pub(crate) fn of_host(&self, node: &str) -> &[Problem] {
         self.hosts.get(node).map_or(&[], Vec::as_slice)
+    }
+
+    /// The nodes on which a resource fails within one monitor interval of each start.
+    pub(crate) fn crash_loop(&self, resource: &str) -> Option<&BTreeSet<String>> {
+        let crashes = &self.failures.get(resource)?.crashes;
+        (crashes.count >= FLAPPING_FAILURES).then_some(&crashes.nodes)
     }
 
     /// The number of failures of a resource that is flapping.

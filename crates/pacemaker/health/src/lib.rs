@@ -8,6 +8,7 @@ mod checks;
 mod facts;
 pub mod incidents;
 mod intent;
+pub mod keys;
 mod nodes;
 mod relations;
 mod services;
@@ -57,6 +58,11 @@ pub struct Health {
     pub(crate) leaving_nodes: BTreeSet<String>,
     #[serde(skip)]
     pub relations: Relations,
+    #[serde(skip)]
+    pub(crate) silenced: keys::Silenced,
+    /// An operation that changes a resource is in progress.
+    #[serde(skip)]
+    pub(crate) is_busy: bool,
 }
 
 /// What incidents need to know of a primitive.
@@ -73,8 +79,21 @@ pub struct Primitive {
     pub is_changing: bool,
     /// It is in maintenance, or its stop is part of a drain.
     pub is_excused: bool,
-    /// It is configured as unmanaged, and is not in maintenance.
-    pub is_unmanaged: bool,
+    pub failover: Failover,
+}
+
+/// What would become of a service if its node failed.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Failover {
+    To(Vec<String>),
+    Nowhere,
+    /// Location constraints tie it to its node.
+    Tied,
+    /// The cluster is too large for the trial.
+    Unknown,
+    /// It is no service, or does not serve on exactly one of several hosts.
+    #[default]
+    NotApplicable,
 }
 
 impl Health {
@@ -87,22 +106,14 @@ impl Health {
     #[must_use]
     pub fn with_trials(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>) -> Health {
         let mut health = Health { is_failover_checked: trials.is_small(), ..Health::default() };
+        health.silenced = keys::Silenced::of(&schedule.state.config.cib);
         services::assess(schedule, facts, trials, &mut health);
         nodes::assess(&schedule.state, facts, &mut health);
         health.relations = Relations::of(schedule, &health.primitives);
         health.add_unserved_addresses();
         health.name_pending_operations(&schedule.state);
 
-        health.problems.sort_by_key(|it| {
-            let blocks_recovery = matches!(it.reason, Reason::NoQuorum | Reason::NodeUnclean);
-            (
-                !blocks_recovery,
-                Reverse(it.level),
-                it.origin != Origin::Fault,
-                it.resource.is_some(),
-                it.detail.is_none(),
-            )
-        });
+        health.sort_problems();
 
         // A service that a failure has left in doubt is an outage, and must not look like maintenance.
         let has_dc = schedule.state.config.dc.is_some();
@@ -112,6 +123,26 @@ impl Health {
         };
         health.level = health.problems.iter().map(level).max().unwrap_or(Level::Ok);
         health
+    }
+
+    /// Problems of equal urgency keep their order.
+    pub fn sort_problems(&mut self) {
+        self.problems.sort_by_key(|it| {
+            let blocks_recovery = matches!(it.reason, Reason::NoQuorum | Reason::NodeUnclean);
+            (
+                !blocks_recovery,
+                Reverse(it.level),
+                it.origin != Origin::Fault,
+                it.resource.is_some(),
+                it.detail.is_none(),
+            )
+        });
+    }
+
+    /// Whether a primitive only supports a virtual IP and needs no attention, so that lists omit it.
+    #[must_use]
+    pub fn hides(&self, id: &str) -> bool {
+        self.helpers.contains(id) && self.problems_of(id).next().is_none()
     }
 
     /// An address serves nobody while the failed clone instance on its node is being restarted.
@@ -154,6 +185,7 @@ impl Health {
             })
             .filter(|(_, it)| matches!(it.task, Task::Start | Task::Stop | Task::Promote | Task::Demote))
             .collect();
+        self.is_busy = !pending.is_empty();
 
         for problem in
             self.problems.iter_mut().filter(|it| it.origin == Origin::Transition && it.level == Level::Down)

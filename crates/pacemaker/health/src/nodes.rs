@@ -46,14 +46,25 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
         }
     }
 
+    for (id, name) in &facts.configured_nodes {
+        if !state.nodes().any(|(node, _)| *node.id == **id || node.name.eq_ignore_ascii_case(name)) {
+            // A node that is being added gets as much time as one that has shut down.
+            found.push(Problem {
+                origin: Origin::Expected,
+                detail: Some("it has never joined".into()),
+                ..Problem::new(Level::Degraded, Reason::NodeOffline).on(name)
+            });
+        }
+    }
+
     for problem in found {
         let is_silenced =
-            accepted::is_silenced(&state.config.cib, &problem, problem.node.as_deref().as_slice());
+            accepted::is_silenced(&health.silenced, &problem, problem.node.as_deref().as_slice());
         health.add(problem, is_silenced);
     }
 }
 
-fn quorum(state: &ClusterState, facts: &Facts) -> Option<Problem> {
+pub(crate) fn quorum(state: &ClusterState, facts: &Facts) -> Option<Problem> {
     if state.config.dc.is_none() {
         return Some(Problem { origin: Origin::Transition, ..Problem::new(Level::Unknown, Reason::NoDc) });
     }

@@ -12,8 +12,9 @@ use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use crate::accepted::{self, PlannedStop};
 use crate::checks::Checks;
 use crate::intent::Intent;
+use crate::keys::{Code, Silenced};
 use crate::trials::{self, Repair, Trials};
-use crate::{Facts, Health, Level, Origin, Primitive, Problem, Reason, lacks_quorum};
+use crate::{Facts, Failover, Health, Level, Origin, Primitive, Problem, Reason, lacks_quorum};
 
 struct Service<'a> {
     state: &'a ClusterState,
@@ -82,6 +83,16 @@ impl Service<'_> {
         if self.promoted_max() > 0 { self.promoted() } else { self.working() }
     }
 
+    fn serving_role(&self) -> Role {
+        if self.promoted_max() > 0 { Role::Promoted } else { Role::Started }
+    }
+
+    /// The only node on which it serves. A guest node does not count, because it fails over with its container.
+    fn holder(&self) -> Option<NodeIdx> {
+        let [holder] = self.serving()[..] else { return None };
+        (!self.state.node(holder).is_guest() && self.state.nodes().count() > 1).then_some(holder)
+    }
+
     fn promoted_max(&self) -> usize {
         let clone = self.state.resource(self.state.config.outermost(self.first()));
         clone.as_clone().filter(|_| clone.is_promotable).map_or(0, |it| it.promoted_max as usize)
@@ -142,25 +153,19 @@ impl Service<'_> {
         self.instances.iter().any(|it| self.state.resource_state(*it).managed)
     }
 
-    /// Maintenance and a blocking failure also make a resource unmanaged, but have other remedies.
-    fn is_left_unmanaged(&self) -> bool {
-        let mut states = self.instances.iter().map(|it| self.state.resource_state(*it));
-        states.all(|own| !own.managed && !own.maintenance && own.blocked.is_none())
-    }
-
-    fn has_silenced(&self, problem: &Problem) -> bool {
+    fn has_silenced(&self, silenced: &Silenced, problem: &Problem) -> bool {
         let cib = &self.state.config.cib;
         let mut names = self.lineage();
         if problem.reason != Reason::NoFailover {
-            return accepted::is_silenced(cib, problem, &names);
+            return accepted::is_silenced(silenced, problem, &names);
         }
 
         // The members of a group fail over together, and their warning has the key of the first.
         let members = &self.state.resource(self.state.config.top(self.first())).children;
         names.extend(members.iter().map(|it| self.state.resource(*it).configured_id().as_str()));
-        accepted::is_silenced(cib, problem, &names)
-            || (!self.is_managed() && accepted::has_key(cib, "unmanaged", &names))
-            || (accepted::has_key(cib, "left-over", &names) && !trials::left_overs(cib, &names).is_empty())
+        accepted::is_silenced(silenced, problem, &names)
+            || (!self.is_managed() && silenced.covers_any(Code::Unmanaged, &names))
+            || (silenced.covers_any(Code::LeftOver, &names) && !trials::left_overs(cib, &names).is_empty())
     }
 
     /// Names the replicas that their agent has not made eligible for promotion.
@@ -205,7 +210,7 @@ pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, he
     for service in all(state) {
         let mut problems = assessment.problems(&service);
         health.primitives.insert(service.id.into(), assessment.describe(&service, &problems));
-        health.accepted.extend(problems.extract_if(.., |it| service.has_silenced(it)));
+        health.accepted.extend(problems.extract_if(.., |it| service.has_silenced(&health.silenced, it)));
 
         if assessment.checks.helpers.contains(service.id) {
             // It stops and moves with the address, so only a failed operation of its own counts.
@@ -436,19 +441,60 @@ impl<'a, 't> Assessment<'a, 't> {
                 && !self.checks.helpers.contains(service.id),
             is_fence_device: resource.is_fence_device,
             is_promotable,
-            is_unmanaged: service.is_left_unmanaged(),
-            is_changing: self.is_planned(service, if is_promotable { Role::Promoted } else { Role::Started }),
+            failover: self.failover(service, problems),
+            is_changing: self.is_planned(service, service.serving_role()),
             is_excused: (service.is_unmonitored() && self.loss_in_maintenance(service).is_none())
                 || stops.any(|it| it.resource == service.id && is_in_standby(it.node)),
         }
     }
 
-    /// The instances that the service has in a trial.
-    fn count(&self, service: &Service<'_>, lost: Option<&str>, repair: Repair, role: Role) -> Option<usize> {
+    /// The node of each instance that the service has in a trial.
+    fn nodes(
+        &self,
+        service: &Service<'_>,
+        lost: Option<&str>,
+        repair: Repair,
+        role: Role,
+    ) -> Option<Vec<String>> {
         let trial = self.trials.ask(lost, repair)?;
         let ids: BTreeSet<&str> =
             service.instances.iter().map(|it| self.state.resource(*it).configured_id().as_str()).collect();
-        Some(ids.into_iter().map(|id| trial.count(id, role)).sum())
+        Some(ids.into_iter().flat_map(|id| trial.nodes(id, role)).cloned().collect())
+    }
+
+    fn count(&self, service: &Service<'_>, lost: Option<&str>, repair: Repair, role: Role) -> Option<usize> {
+        self.nodes(service, lost, repair, role).map(|nodes| nodes.len())
+    }
+
+    fn survives(&self, service: &Service<'_>, lost: &str, repair: Repair) -> bool {
+        self.count(service, Some(lost), repair, service.serving_role()) > Some(0)
+    }
+
+    /// Whether nothing but location constraints makes a service depend on a node.
+    fn is_tied(&self, service: &Service<'_>, node: &str) -> bool {
+        let survives = |repair| self.survives(service, node, repair);
+        !survives(Repair::Absences) && !survives(Repair::Limits) && survives(Repair::Ties)
+    }
+
+    fn failover(&self, service: &Service<'_>, problems: &[Problem]) -> Failover {
+        let is_service = !self.checks.helpers.contains(service.id)
+            && !self.state.resource(service.first()).is_fence_device;
+        let Some(holder) = service.holder().filter(|_| is_service) else { return Failover::NotApplicable };
+        let holder = self.state.node_name(holder);
+        let Some(mut nodes) = self.nodes(service, Some(holder), Repair::Nothing, service.serving_role())
+        else {
+            return Failover::Unknown;
+        };
+        if nodes.is_empty() && self.is_tied(service, holder) {
+            return Failover::Tied;
+        }
+
+        // An address would move to a node that fails its check, but would serve nobody there.
+        let failing =
+            problems.iter().filter(|it| matches!(it.reason, Reason::CheckFailed { since_ms: Some(_) }));
+        nodes.retain(|node| failing.clone().all(|it| it.node.as_ref() != Some(node)));
+        let keeps_quorum = crate::nodes::quorum(self.state, self.facts).is_none();
+        if nodes.is_empty() || !keeps_quorum { Failover::Nowhere } else { Failover::To(nodes) }
     }
 
     fn lack_of_redundancy(&self, service: &Service<'_>) -> Option<Problem> {
@@ -475,13 +521,7 @@ impl<'a, 't> Assessment<'a, 't> {
     }
 
     fn no_failover(&self, service: &Service<'_>) -> Option<Problem> {
-        let role = if service.promoted_max() > 0 { Role::Promoted } else { Role::Started };
-        let [holder] = service.serving()[..] else { return None };
-        // A guest node fails over with its container.
-        if self.state.node(holder).is_guest() || self.state.nodes().count() < 2 {
-            return None;
-        }
-
+        let holder = service.holder()?;
         let expected = service.problem(Level::Degraded, Origin::Expected, Reason::NoFailover);
         if !service.is_managed() {
             return Some(Problem { detail: Some("it is not managed".into()), ..expected });
@@ -491,12 +531,24 @@ impl<'a, 't> Assessment<'a, 't> {
             return (usable.count() < 2).then_some(expected);
         }
 
-        let survives =
-            |repair| self.count(service, Some(self.state.node_name(holder)), repair, role) > Some(0);
-        if survives(Repair::Nothing) || !survives(Repair::Absences) {
-            return None;
+        // The services of another node may take its place, or it may need them.
+        let own = self.state.node_name(holder);
+        let hosts = self
+            .state
+            .nodes()
+            .filter(|(node, it)| !node.is_guest() && it.is_online_and_clean() && !it.active.is_empty());
+        let others = hosts.filter(|_| self.state.node(holder).is_cluster_node()).map(|(node, _)| &*node.name);
+        let lost = std::iter::once(own)
+            .chain(others)
+            .find(|node| !self.survives(service, node, Repair::Nothing) && !self.is_tied(service, node))?;
+
+        let is_expected =
+            !self.survives(service, lost, Repair::Faults) && self.survives(service, lost, Repair::Absences);
+        let mut problem = if is_expected { expected } else { self.obstacle(service, Reason::NoFailover) };
+        if lost != own {
+            problem.detail = Some(format!("it would stop if {lost} failed"));
         }
-        Some(if survives(Repair::Faults) { self.obstacle(service, Reason::NoFailover) } else { expected })
+        Some(problem)
     }
 
     /// A lack of redundancy that needs a repair, with what is known to be wrong with the service on the other nodes.
@@ -546,6 +598,11 @@ impl<'a, 't> Assessment<'a, 't> {
     fn flapping(&self, service: &Service<'_>) -> Option<Problem> {
         let failures = self.facts.flapping(service.id)?;
         let is_recorded = self.failures.contains_key(service.id) || self.checks.checked.contains(service.id);
-        is_recorded.then(|| service.problem(Level::Degraded, Origin::Fault, Reason::Flapping { failures }))
+        let is_down = self.facts.crash_loop(service.id).is_some_and(|nodes| {
+            service.serving().iter().all(|node| nodes.contains(self.state.node_name(*node)))
+        });
+        let is_connection = self.state.resource(service.first()).is_connection;
+        let level = if is_down && !is_connection { Level::Down } else { Level::Degraded };
+        is_recorded.then(|| service.problem(level, Origin::Fault, Reason::Flapping { failures }))
     }
 }

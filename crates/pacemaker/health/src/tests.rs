@@ -292,3 +292,57 @@ fn one_of_several_checks_is_named() {
     assert_eq!(detail(&several), "a-check: refused");
     assert_eq!(detail(&several.replacen("name='check'", "name='interface'", 1)), "refused");
 }
+
+#[test]
+fn a_configured_node_that_has_never_joined_is_missing() {
+    let schedule =
+        scheduler::schedule(Document::parse(&cib("", "", ["", ""])).unwrap(), &Default::default()).unwrap();
+    let mut facts = Facts::default();
+    facts.configured_nodes =
+        [("1", "192.0.2.1"), ("2", "n2"), ("3", "n3")].map(|(id, name)| (id.into(), name.into())).into();
+    assert_eq!(Health::of(&schedule, &facts).summary(), "degraded: node n3 is offline (it has never joined)");
+}
+
+#[test]
+fn only_a_location_constraint_excuses_a_stranded_service() {
+    let units = |id: &str| {
+        format!("<utilization id='{id}-u'><nvpair id='{id}-c' name='cpu' value='1'/></utilization>")
+    };
+    let sticky = DISABLED.replace("target-role", "resource-stickiness").replace("Stopped", "100");
+    let resources = primitive("a", &units("a")) + &primitive("b", &(sticky + &units("b")));
+    let with = |constraints: &str| cib(&resources, constraints, ["a:start:0", "b:start:0"]);
+    assert_eq!(health(&with(""), &[]).primitives["a"].failover, Failover::To(vec!["n2".into()]));
+    assert_eq!(health(&with(&ban("n2")), &[]).primitives["a"].failover, Failover::Tied);
+
+    let mut full = with_property(&with(""), "placement-strategy", "utilization");
+    for node in ["n1", "n2"] {
+        full = full.replace(&format!("uname='{node}'/>"), &format!("uname='{node}'>{}</node>", units(node)));
+    }
+    let apart = with("<rsc_colocation id='x' rsc='a' with-rsc='b' score='-INFINITY'/>");
+    let rule = "<rsc_location id='l' rsc='a'><rule id='r' score='-INFINITY'>\
+        <expression id='e' attribute='storage' operation='not_defined'/></rule></rsc_location>";
+    let unready = with_attribute(&with(rule), "storage", "1");
+    let cycle = with("<rsc_order id='x' first='a' then='b'/><rsc_order id='y' first='b' then='a'/>");
+    for cib in [full, apart, unready, cycle] {
+        let problems = health(&cib, &[]).problems;
+        assert!(
+            problems.iter().any(|it| it.reason == Reason::NoFailover && it.origin == Origin::Fault),
+            "{cib}"
+        );
+    }
+}
+
+#[test]
+fn the_event_log_has_the_reason_of_a_failed_check() {
+    let failing = failing_address(["a:start:0", ""]);
+    let at =
+        |score: &str| Document::parse(&failing.replace("value='0'", &format!("value='{score}'"))).unwrap();
+    let mut observer = event_log::Observer::default();
+    let mut texts = Vec::new();
+    for scores in ["1000", "700", "0", "700", "0", "700", "1000"].windows(2) {
+        for entry in observer.entries(&Document::new("message"), &at(scores[0]), &at(scores[1]), 0) {
+            texts.push(event_log::Formatter::default().format(&entry));
+        }
+    }
+    assert_eq!(texts, ["a on n1: the check failed: refused", "a on n1: the check passes again"]);
+}

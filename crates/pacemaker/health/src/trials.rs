@@ -1,6 +1,6 @@
 //! Asks the scheduler what would run if the cluster were different, above all if a node failed.
 //!
-//! A lack of redundancy is a fault only if a repair would end it. What no repair changes is the configuration's purpose.
+//! A service that would not survive the loss of a node is degraded, unless location constraints tie it to that node.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,6 +9,7 @@ use std::rc::Rc;
 use base::{OcfExit, Score, Task};
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::status::{self, Record};
+use cib_model::vip::CONSTRAINT_PREFIX;
 use event_log::history::primitive_id;
 use scheduler::{ClusterState, Role, Schedule};
 use xml::{Document, Element, NodeId};
@@ -25,49 +26,70 @@ pub(crate) const PROMOTION_SCORE: &str = "master-";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Repair {
     Nothing,
+    /// Only the location constraints that depend on the date.
+    Calendar,
     /// Failures, left-over constraints, and bad results of checks.
     Faults,
     /// Those, and the absence or standby of any node.
     Absences,
-    /// The location constraints that depend on the date.
-    Calendar,
+    /// Those, and capacities, anti-colocations, and rules on the results of an administrator's own checks.
+    Limits,
+    /// Those, and all location constraints.
+    Ties,
 }
 
 /// The result of one run of the scheduler.
 pub struct Trial {
     pub schedule: Schedule,
-    /// The instances that each primitive has in each role after the transition.
-    counts: BTreeMap<(String, Role), isize>,
+    /// The nodes of the instances that each primitive has in each role after the transition.
+    places: BTreeMap<(String, Role), Vec<String>>,
 }
 
 impl Trial {
     fn new(schedule: Schedule) -> Trial {
-        let mut counts = BTreeMap::new();
-        let mut add = |id: &str, role, count| *counts.entry((id.to_string(), role)).or_default() += count;
-        for (resource, own) in schedule.state.resources().filter(|(it, _)| it.is_primitive()) {
-            for _ in
-                own.active_on.iter().filter(|node| schedule.state.node_state(**node).is_online_and_clean())
-            {
-                add(resource.configured_id(), Role::Started, 1);
-                add(resource.configured_id(), Role::Promoted, isize::from(own.role == Role::Promoted));
+        let state = &schedule.state;
+        let mut places: BTreeMap<(String, Role), Vec<String>> = BTreeMap::new();
+        let mut add =
+            |id: &str, role, node: &str| places.entry((id.into(), role)).or_default().push(node.into());
+        for (resource, own) in state.resources().filter(|(it, _)| it.is_primitive()) {
+            for node in own.active_on.iter().filter(|node| state.node_state(**node).is_online_and_clean()) {
+                add(resource.configured_id(), Role::Started, state.node_name(*node));
+                if own.role == Role::Promoted {
+                    add(resource.configured_id(), Role::Promoted, state.node_name(*node));
+                }
             }
         }
 
+        // An action that waits for a loop of orderings is in the graph, but never runs.
+        let actions = schedule.graph.actions.enumerate();
+        let stalled: Vec<_> = actions
+            .filter(|(index, _)| schedule.graph.awaited_loop(*index).is_some())
+            .filter_map(|(_, it)| Some((state.resource(it.resource?).configured_id().as_str(), it.task())))
+            .collect();
+
+        let mut ended = Vec::new();
         for call in schedule.agent_calls() {
             let id = primitive_id(call.resource);
             match call.task {
-                Task::Start | Task::MigrateFrom => add(id, Role::Started, 1),
-                Task::Stop => add(id, Role::Started, -1),
-                Task::Promote => add(id, Role::Promoted, 1),
-                Task::Demote => add(id, Role::Promoted, -1),
+                _ if stalled.contains(&(id, call.task.clone())) => {}
+                Task::Start | Task::MigrateFrom => add(id, Role::Started, call.node),
+                Task::Promote => add(id, Role::Promoted, call.node),
+                Task::Stop => ended.push((id, Role::Started, call.node)),
+                Task::Demote => ended.push((id, Role::Promoted, call.node)),
                 _ => {}
             }
         }
-        Trial { schedule, counts }
+        for (id, role, node) in ended {
+            let nodes = places.entry((id.into(), role)).or_default();
+            if let Some(index) = nodes.iter().position(|it| it == node) {
+                nodes.remove(index);
+            }
+        }
+        Trial { schedule, places }
     }
 
-    pub(crate) fn count(&self, primitive: &str, role: Role) -> usize {
-        self.counts.get(&(primitive.into(), role)).map_or(0, |count| usize::try_from(*count).unwrap_or(0))
+    pub(crate) fn nodes(&self, primitive: &str, role: Role) -> &[String] {
+        self.places.get(&(primitive.into(), role)).map_or(&[], Vec::as_slice)
     }
 }
 
@@ -116,7 +138,10 @@ impl<'a> Trials<'a> {
 
     fn edited(&self, lost: Option<&str>, repair: Repair) -> Option<Document> {
         let original: &Document = &self.state.config.cib;
-        let obstacles = obstacles(original, repair);
+        let mut obstacles = obstacles(original, repair);
+        if repair >= Repair::Limits {
+            obstacles.extend(limits(self.state, repair));
+        }
         if repair == Repair::Calendar && obstacles.is_empty() {
             return None;
         }
@@ -139,12 +164,26 @@ impl<'a> Trials<'a> {
                 continue;
             }
 
-            if repair == Repair::Absences && node.is_cluster_node() && !own.is_online_and_clean() {
+            if repair >= Repair::Absences && node.is_cluster_node() && !own.is_online_and_clean() {
                 reset(&mut cib, entry, ["true", "online", "member", "member"]);
             }
-            if matches!(repair, Repair::Faults | Repair::Absences) {
+            if repair >= Repair::Faults {
                 for (name, value) in self.best_results.get_or_init(|| best_results(self.state)) {
                     set_attribute(&mut cib, entry, name, value);
+                }
+            }
+            // A location constraint may have been the only source of a promotion score.
+            for (index, resource) in self.state.config.resources.enumerate() {
+                if repair == Repair::Ties
+                    && resource.is_primitive()
+                    && self.state.config.can_be_promoted(index)
+                {
+                    set_attribute(
+                        &mut cib,
+                        entry,
+                        &format!("{PROMOTION_SCORE}{}", resource.configured_id()),
+                        "1",
+                    );
                 }
             }
         }
@@ -195,12 +234,34 @@ fn obstacles(cib: &Document, repair: Repair) -> Vec<NodeId> {
     found.extend(histories.filter(|it| it.records().any(is_bad_result)).map(|it| it.element().id()));
     for pair in node_attributes(cib) {
         let name = pair.name().unwrap_or_default();
-        let is_absence = repair == Repair::Absences && matches!(name, "standby" | "maintenance" | "shutdown");
+        let is_absence = repair >= Repair::Absences && matches!(name, "standby" | "maintenance" | "shutdown");
         if is_absence || FAILURE_ATTRIBUTES.iter().any(|prefix| name.starts_with(prefix)) {
             found.push(pair.node());
         }
     }
     found
+}
+
+/// The further elements that [`Repair::Limits`] and [`Repair::Ties`] remove.
+fn limits(state: &ClusterState, repair: Repair) -> Vec<NodeId> {
+    let cib = &state.config.cib;
+    // These agents set attributes during a failover, which a trial cannot foresee.
+    let sets_attributes =
+        state.resources().any(|(it, _)| it.is_promotable || it.agent().kind.as_deref() == Some("attribute"));
+    let is_result =
+        |name: &str| !sets_attributes && status::nodes(cib).any(|node| node.attribute(name).is_some());
+
+    let is_limit = |it: &Element<'_>| match it.name() {
+        "utilization" => true,
+        "rsc_colocation" => it.attr("score").is_some_and(|score| score.starts_with('-')),
+        "rsc_location" if is_left_over(*it) => false,
+        "rsc_location" if repair == Repair::Ties => true,
+        "rsc_location" if it.attr("id").is_some_and(|id| id.starts_with(CONSTRAINT_PREFIX)) => false,
+        "rsc_location" => it.descendants().filter_map(|part| part.attr("attribute")).any(is_result),
+        _ => repair == Repair::Ties && it.attr("name") == Some("symmetric-cluster"),
+    };
+    let configuration = cib.root_element().child("configuration");
+    configuration.into_iter().flat_map(Element::descendants).filter(is_limit).map(|it| it.id()).collect()
 }
 
 /// The node attributes that `ping` resources maintain, by the id of the resource.

@@ -50,7 +50,7 @@ fn planned_work_is_no_incident(o: &OnCall) {
 
 fn service_dies(o: &OnCall) {
     o.c.ok("nodo2", "rm /run/app.up");
-    let details = ["app was recovered within", "recover app on nodo2", "!fenc", "!CLUSTER_IP"];
+    let details = ["app was down for up to", "recover app on nodo2", "!fenc", "!CLUSTER_IP"];
     o.expect(
         "nodo1",
         "resolved",
@@ -65,10 +65,10 @@ fn start_fails(o: &OnCall) {
     o.add_service("mail", "nodo2", "");
     let details = ["> login with ******** refused", "start of mail failed on nodo1", "mail is unavailable"];
     let id = o.expect("nodo1", "open", "start of mail failed on nodo2", &details, &["failed to start"]);
-    assert_says(&o.first_screen("nodo2"), &[details[0], "after fixing the cause: pcs resource cleanup mail"]);
+    assert_says(&o.first_screen("nodo2"), &[details[0], "Next: pcs resource cleanup mail"]);
     o.c.everywhere("rm /run/mail.start");
     o.configure("pcs resource cleanup mail");
-    o.until_resolved("nodo1", &id, &["mail was recovered"]);
+    o.until_resolved("nodo1", &id, &["mail was down for"]);
 }
 
 fn stop_fails_without_fencing(o: &OnCall) {
@@ -103,7 +103,7 @@ fn nginx_has_a_typo(o: &OnCall) {
     assert_says(o.messages(&id)[0]["text"].as_str().unwrap(), &details);
     o.c.everywhere("sed -i 1d /run/nginx.conf");
     o.configure("pcs resource disable web; pcs resource cleanup web");
-    o.until_resolved("nodo1", &id, &["web was stopped on purpose"]);
+    o.until_resolved("nodo1", &id, &["then stopped on purpose"]);
 }
 
 fn primary_fails_and_promotion_is_banned(o: &OnCall) {
@@ -125,7 +125,7 @@ fn primary_fails_and_promotion_is_banned(o: &OnCall) {
         "{warning}"
     );
     o.configure("pcs resource clear db-clone");
-    o.until_resolved("nodo1", &id, &["app, db were recovered"]);
+    o.until_resolved("nodo1", &id, &["app, db were down for"]);
 
     o.c.ok("nodo2", "crm_resource --fail -r db -N nodo2.example.com");
     let details = ["db on nodo2: no promoted instance for", "then promoted on nodo2"];
@@ -254,7 +254,7 @@ fn both_sides_of_a_partition_report_what_they_see_and_then_share_it() {
     let report = o.c.ok("nodo5", "relevo incidents last");
     assert_eq!(report.matches("app was stopped").count(), 1, "{report}");
     o.c.everywhere("nft delete table ip t");
-    o.until_resolved("nodo5", &id, &["quorum has returned"]);
+    o.until_resolved("nodo5", &id, &["Unknown: from"]);
     o.until_resolved("nodo1", &id, &["Observed by"]);
     assert_eq!(o.ids("nodo1"), o.ids("nodo5"));
     for id in o.ids("nodo1") {
@@ -294,17 +294,20 @@ fn notifications_survive_the_dc_and_failing_recipients() {
     o.until_says(
         "host",
         "cat /run/inbox/chat",
-        &[&format!("{id} open"), "&lt;!channel&gt; ********", "was lost"],
+        &[&format!("relevo incidents {id}"), "&lt;!channel&gt; ********", "was lost"],
     );
-    o.until_says("host", "grep ^Subject /run/inbox/mail", &["was lost"]);
+    o.until_says("host", "grep ^Cause /run/inbox/mail", &["was lost"]);
     for command in ["events", "why app", "status --json", "status --check"] {
         o.until_says(other, &format!("relevo {command}"), &["<!channel> ********"]);
     }
     assert_eq!(c.run(other, "relevo status --check").0, 2);
     c.everywhere("rm /run/app.start");
     c.ok(other, &format!("pcs resource cleanup app; pcs node standby {dc}.example.com"));
-    let mail =
-        o.until_says("host", "grep ^Subject /run/inbox/mail", &[&format!("{id} resolved"), "was lost"]);
+    let mail = o.until_says(
+        "host",
+        "cat /run/inbox/mail",
+        &["Subject: RESOLVED cluster1: app was down", "was lost"],
+    );
     assert_eq!(mail.matches(&id).count(), 2, "{mail}");
     c.until("the script has run", |c| c.everywhere("cat /run/paged").contains("resolved hacluster {"));
     c.until("the webhook has the end", |_| {
@@ -347,9 +350,13 @@ fn another_node_pages_when_the_dc_cannot_and_an_accepted_stop_does_not() {
     o.until_says(
         "host",
         "tail -n 1 /run/inbox/pager",
-        &["open: CRITICAL app: app is unavailable", &format!("Sent by {other}")],
+        &["CRITICAL cluster1: app is down", &format!("Sent by {other}")],
     );
     o.configure("pcs resource manage app");
-    o.until_says("host", "cat /run/inbox/pager", &["resolved: app: app runs on nodo1", "!backup"]);
+    o.until_says(
+        "host",
+        "cat /run/inbox/pager",
+        &["RESOLVED cluster1: app was down", "app runs on nodo1", "!backup"],
+    );
     o.until_says("nodo1", "relevo status --check", &["CRITICAL", "backup is unavailable"]);
 }

@@ -51,10 +51,12 @@ fn a_failing_check_is_shown_everywhere() {
     assert_says(&o.first_screen("nodo1"), &["Health: down"]);
     let metrics = web("none", "-b token=$(relevo metrics-token)", "metrics");
     o.until_says("nodo1", &metrics, &["level=\"down\",resource=\"vip\"} 1", "severity=\"critical\"} 1"]);
-    o.until_says("host", "tail -n 1 /run/inbox/hook", &["open: CRITICAL vip"]);
+    o.until_says("host", "tail -n 1 /run/inbox/hook", &["CRITICAL cluster1: vip is down"]);
 
     o.c.everywhere("rm /run/sick");
-    o.until_says("host", "tail -n 2 /run/inbox/hook", &["resolved: vip", "vip was recovered within"]);
+    o.until_says("host", "tail -n 2 /run/inbox/hook", &["RESOLVED cluster1: vip was down for"]);
+    o.until_says("nodo1", "relevo events --failures", &["vip on nodo2: the check failed: ", "exit status 1"]);
+    o.until_says("nodo1", "relevo events | grep -v changed:", &["the check passes again", "!vip-check"]);
     a_reader_has_no_controls(&o);
 
     page("manage?do=update&resource=vip", &["Edit the virtual IP", "value=\"/usr/bin/test"]);

@@ -14,12 +14,11 @@ const TEXT_BYTES_MAX: usize = 12_000;
 const CHAT_BYTES_MAX: usize = 2_000;
 const TEMPLATE_BYTES_MAX: usize = 20_000;
 const BODY_BYTES_MAX: usize = 60_000;
-const SUBJECT_BYTES_MAX: usize = 250;
-const NEWS_BYTES_MAX: usize = 600;
+const LINE_BYTES_MAX: usize = 300;
 const MAIL_LINE_BYTES_MAX: usize = 990;
 const ITEMS_MAX: usize = 50;
 const FAILURES_MAX: usize = 5;
-/// The most services in a subject, and the most lines of each kind in a short message.
+/// The most lines of each kind in a short message.
 const NAMED_MAX: usize = 3;
 
 #[derive(Debug, Clone)]
@@ -59,30 +58,19 @@ fn shortened(text: &str, bytes_max: usize) -> String {
     }
 }
 
-/// The services of an incident, as part of a subject.
-fn services(incident: &Incident) -> String {
-    let mut all = incident.services();
-    // Helpers and fence devices have no place.
-    all.retain(|id| incident.places.is_empty() || incident.places.contains_key(*id));
-    let named = all.iter().copied().take(NAMED_MAX).collect::<Vec<_>>().join(", ");
-    match all.len() {
-        0 => "cluster".into(),
-        1..=NAMED_MAX => named,
-        count => format!("{named} and {} more", count - NAMED_MAX),
-    }
-}
-
-/// The lines that follow the first in a short message.
-fn brief(incident: &Incident) -> String {
-    let mut lines = Vec::new();
+/// The four parts of a short message, with the agent's last errors after the cause.
+fn brief(incident: &Incident, now_ms: i64) -> String {
+    let brief = incident.brief(now_ms);
+    let mut lines = vec![format!("Impact: {}", brief.impact), format!("Cause: {}", brief.cause)];
     if let Some(failure) = incident.unresolved_failure() {
         let last = &failure.stderr[failure.stderr.len().saturating_sub(NAMED_MAX)..];
         lines.extend(last.iter().map(|line| format!("> {line}")));
     }
-    lines.push(format!("Detected: {}", zoned_time(incident.began_ms)));
     lines.extend(incident.change.as_ref().map(|change| format!("Preceded by: {change}")));
-    lines.extend(incident.next_steps().first().map(|step| format!("Next: {step}")));
-    lines.iter().map(|line| shortened(&event_log::one_line(line), SUBJECT_BYTES_MAX) + "\n").collect()
+    lines.push(format!("Now: {}", brief.place));
+    lines.push(format!("Next: {}", brief.next.as_deref().unwrap_or("no action is needed")));
+    lines.push(format!("Detected: {}", zoned_time(incident.began_ms)));
+    lines.iter().map(|line| shortened(&event_log::one_line(line), LINE_BYTES_MAX) + "\n").collect()
 }
 
 impl Message {
@@ -105,27 +93,20 @@ impl Message {
         let mut incident = due.row.incident.clone();
         let is_open = due.severity > Severity::Info;
         let status = if is_open { State::Open } else { State::Resolved };
-        let label = if is_open { due.severity.name().to_uppercase() + " " } else { String::new() };
-        let news = shortened(&incident.news(now_ms), NEWS_BYTES_MAX);
-        let subject = format!(
-            "[{}] Incident {} {status}: {label}{}: {news}",
-            sender.cluster,
-            incident.id,
-            services(&incident)
-        );
+        let label = if is_open { due.severity.name() } else { "resolved" }.to_uppercase();
+        let subject = incident.subject(&format!("{label} {}", sender.cluster), now_ms);
 
-        let mut text = format!("{news}\n");
-        if let Some(entries) = entries {
+        let mut text = if let Some(entries) = entries {
             event_log::incident::locate(std::slice::from_mut(&mut incident), entries);
-            text += &format!("\n{}\n", incident.report(entries, now_ms, &zoned_time));
+            incident.report(entries, now_ms, &zoned_time)
         } else {
-            text += &brief(&incident);
-        }
+            brief(&incident, now_ms)
+        };
         for other in due.incidents().skip(1).take(NAMED_MAX) {
             text += &format!(
                 "Also resolved: {}: {}\n",
                 other.id,
-                shortened(&other.news(now_ms), SUBJECT_BYTES_MAX)
+                shortened(&other.headline(now_ms), LINE_BYTES_MAX)
             );
         }
         if due.merged.len() > NAMED_MAX {
@@ -139,7 +120,7 @@ impl Message {
             id: incident.id.clone(),
             status: status.to_string(),
             severity: due.severity,
-            subject: shortened(&subject, SUBJECT_BYTES_MAX),
+            subject,
             text: shortened(&text, TEXT_BYTES_MAX) + &footer,
             incident: json!(incident),
             merged: due.incidents().skip(1).map(merged).collect(),

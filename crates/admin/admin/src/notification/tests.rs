@@ -143,6 +143,20 @@ fn messages_keep_to_their_size_limit() {
 }
 
 #[test]
+fn a_message_has_four_parts_and_a_short_subject() {
+    let failure = json!({"at_ms": 1, "event": "operation", "resource": "db", "operation": "start", "node": "n1", "took_ms": 0, "failure": "é".repeat(100)});
+    let row =
+        event_log::incident::legacy::convert(&[serde_json::from_value(failure).unwrap()], true).remove(0);
+    let due = Due { target: "t".into(), severity: row.incident.severity(), row, merged: Vec::new() };
+    let message = Message::of(&Sender::of(&Document::new("cib")), &due, None, 5_000);
+
+    assert!(message.subject.starts_with("CRITICAL cluster: db is down (é"), "{}", message.subject);
+    assert_eq!(message.subject.chars().count(), 80);
+    let labels: Vec<_> = message.text.lines().filter_map(|line| line.split(':').next()).take(4).collect();
+    assert_eq!(labels, ["Impact", "Cause", "Now", "Next"]);
+}
+
+#[test]
 fn unsafe_settings_are_refused() {
     for password in ["first/half", "12/34", "a@b/c", "a#b"] {
         let channel =

@@ -10,9 +10,8 @@ use pacemaker_client::Overview;
 use scheduler::{ClusterState, Settings};
 use snapshot::health::Health;
 use snapshot::incidents::{self, Published};
-use status::silenced::{Silenced, Topic};
+use snapshot::{Code, Silenced};
 use status::{Notice, Outside, Sections, Show, tree};
-pub(crate) use warnings::risky_devices;
 use xml::Document;
 
 use crate::cluster::conf;
@@ -138,11 +137,11 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let cluster = unpack(&overview);
     let fencing = status::fencing::known(overview.fence_history("pcs"));
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
-    let (mut notices, silenced) = (Vec::new(), Silenced::of(&overview.cib));
+    let silenced = Silenced::of(&overview.cib);
     if overview.manager.is_some() {
-        notices = status::notices(&cluster, || fencing.clone());
+        let notices = status::notices(&cluster, || fencing.clone());
         let is_accepted =
-            !cluster.config.options.fencing_enabled && silenced.covers(&Topic::Protection.of(""));
+            !cluster.config.options.fencing_enabled && silenced.covers(&Code::Protection.of(""));
         let shown =
             notices.iter().filter(|notice| !(is_accepted && matches!(notice, Notice::Unprotected(_))));
         warnings.extend(shown.map(ToString::to_string));
@@ -152,7 +151,7 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     if let Some(daemons) = &daemons {
         // Corosync and Pacemaker are the first two.
         let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
-        warnings.extend(warnings::of_running_cluster(env, &overview.cib, is_started, &notices, published));
+        warnings.extend(warnings::of_running_cluster(env, &overview.cib, is_started, published));
     }
     let keys: Vec<String> = silenced.keys().map(ToString::to_string).collect();
     if detail && !keys.is_empty() {

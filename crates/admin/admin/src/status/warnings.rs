@@ -1,32 +1,22 @@
 //! The WARNINGS section of `pcs status`.
 
-use std::collections::BTreeSet;
-
-use base::NodeId;
 use base::iso8601::Zone;
 use cib_model::find;
-use cib_model::nvset::{self, NvPair, SetKind};
-use scheduler::{ClusterState, Level};
+use scheduler::ClusterState;
 use simulate::why::ReasonKind;
-use status::protection::Verdict;
-use status::silenced::{Key, Silenced, Topic};
-use status::{Notice, Remedy};
+use snapshot::{Code, Finding, Silenced};
 use xml::Document;
 
 use crate::Env;
-use crate::cluster::conf;
 use crate::constraint::moved_resources;
 use crate::report::quoted_list;
 use crate::resource::bundle;
-
-/// Fence agents whose only method is `cycle`.
-const ALWAYS_CYCLING: &[&str] = &["fence_sbd", "fence_heuristics_ping"];
 
 /// The warnings that follow from the configuration alone.
 pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
     let mut found = of_devices(cib, has_sbd);
     let (mut moved, silenced) = (moved_resources(cib), Silenced::of(cib));
-    moved.retain(|id| !silenced.covers(&Topic::LeftOver.of(id)));
+    moved.retain(|id| !silenced.covers(&Code::LeftOver.of(id)));
     if !moved.is_empty() {
         found.push(format!(
             "Following resources have been moved and their move constraints are still in place: {}",
@@ -48,43 +38,25 @@ fn of_devices(cib: &Document, has_sbd: bool) -> Vec<String> {
     if enabled && !find::all(cib).into_iter().any(find::is_stonith) && !has_sbd {
         found.push("No stonith devices and stonith-enabled is not false".to_string());
     }
-    let risky = risky_devices(cib);
-    let with = |topic: Topic| {
-        let ids: Vec<&str> =
-            risky.iter().filter(|key| key.topic == topic).filter_map(|key| key.subject.as_deref()).collect();
+    let silenced = Silenced::of(cib);
+    let risky = snapshot::risky_devices(cib);
+    let with = |code: Code| {
+        let own = risky.iter().filter(|it| it.code == code && !silenced.covers(&code.of(&it.subject)));
+        let ids: Vec<&str> = own.map(|it| it.subject.as_str()).collect();
         (!ids.is_empty()).then(|| quoted_list(ids))
     };
-    found.extend(with(Topic::FenceAction).map(|list| {
+    found.extend(with(Code::FenceAction).map(|list| {
         format!(
             "Following stonith devices have the 'action' option set, it is recommended to set 'pcmk_off_action', \
              'pcmk_reboot_action' instead: {list}"
         )
     }));
-    found.extend(with(Topic::FenceCycle).map(|list| {
+    found.extend(with(Code::FenceCycle).map(|list| {
         format!(
             "Following stonith devices have the 'method' option set to 'cycle' which is potentially dangerous, please \
              consider using 'onoff': {list}"
         )
     }));
-    found
-}
-
-/// The fence devices with discouraged options, except for the silenced ones.
-pub(crate) fn risky_devices(cib: &Document) -> Vec<Key> {
-    let mut found = Vec::new();
-    for device in find::all(cib).into_iter().filter(|resource| find::is_stonith(*resource)) {
-        let [id, agent] = ["id", "type"].map(|name| device.attr(name).unwrap_or_default());
-        // Check all sets, because a rule may select a different one on each node.
-        let pairs = || nvset::own_pairs(device, SetKind::Instance).filter_map(NvPair::entry);
-        if pairs().any(|(name, value)| name == "action" && !value.is_empty()) {
-            found.push(Topic::FenceAction.of(id));
-        }
-        if pairs().any(|pair| pair == ("method", "cycle")) && !ALWAYS_CYCLING.contains(&agent) {
-            found.push(Topic::FenceCycle.of(id));
-        }
-    }
-    let silenced = Silenced::of(cib);
-    found.retain(|key| !silenced.covers(key));
     found
 }
 
@@ -98,22 +70,16 @@ pub(super) fn errors(cib: &Document, cluster: &ClusterState) -> Vec<String> {
         let text = "The configuration does not conform to its schema, and changes are refused (see 'pcs cluster verify')";
         return vec![text.to_string()];
     }
-    let (constraints, mut seen) = (scheduler::constraints::read(cluster), BTreeSet::new());
-    let errors =
-        cluster.messages().chain(constraints.messages.iter()).filter(|message| message.level == Level::Error);
-    // A fatal failure is reported among the failed actions, and missing fence devices have a warning of their own.
-    let others =
-        errors.filter(|message| message.topic == scheduler::Topic::General && seen.insert(&message.text));
-    others.map(|message| format!("error: {}", message.text)).collect()
+    let errors = snapshot::configuration_errors(cluster, &scheduler::constraints::read(cluster));
+    errors.iter().map(|error| format!("error: {error}")).collect()
 }
 
-/// The warnings about a running cluster that `notices` do not cover. `is_started` tells whether the cluster starts at boot
+/// The warnings about a running cluster that the rest of `pcs status` lacks. `is_started` tells whether the cluster starts at boot
 /// on this node.
 pub(super) fn of_running_cluster(
     env: &mut Env<'_>,
     cib: &Document,
     is_started: bool,
-    notices: &[Notice],
     published: snapshot::incidents::Published,
 ) -> Vec<String> {
     let (votes, ring) = (snapshot::live::votes(), snapshot::live::ring());
@@ -122,54 +88,38 @@ pub(super) fn of_running_cluster(
     let lost_changes = pacemaker_client::lost_changes();
     let outside =
         snapshot::Outside { votes, ring, lost_changes, stays_off, published, ..snapshot::Outside::default() };
-    let mut found = advice(cib, outside, notices);
-    found.extend(silent_device(env));
-    found
+    advice(cib, outside)
 }
 
 /// Why resources are stopped, grouped by cause, each with a remedy; then the risks of the next node failure.
-fn advice(cib: &Document, outside: snapshot::Outside, notices: &[Notice]) -> Vec<String> {
+fn advice(cib: &Document, outside: snapshot::Outside) -> Vec<String> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
     let now_s = sys::clock::now_s();
     let outside = snapshot::Outside { now_s, zone, omits_health: true, ..outside };
     let Ok(snapshot) = snapshot::Snapshot::new(&std::sync::Arc::new(cib.clone()), &outside) else {
         return Vec::new();
     };
-    // What a notice or warning reports already is not repeated for each resource.
-    let verdict = notices.iter().find_map(|notice| match notice {
-        Notice::Unprotected(protection) => Some(&protection.verdict),
-        Notice::Pending(_) => None,
-    });
-    let is_reported =
-        |reason: &ReasonKind| verdict == Some(&Verdict::NoDevices) && *reason == ReasonKind::NoFenceDevices;
-    let is_failed_device =
-        |ids: &[&str]| matches!(verdict, Some(Verdict::DeviceFailed { device, .. }) if ids == [device]);
-    let causes: Vec<_> =
-        snapshot.causes().into_iter().filter(|cause| !snapshot.is_lack_of_quorum(cause.reason)).collect();
-    let next = |remedy: Option<&Remedy>| remedy.map(|remedy| format!(". Next: {remedy}")).unwrap_or_default();
-    let stopped = causes
-        .iter()
-        .filter(|cause| !is_reported(&cause.reason.kind) && !is_failed_device(&cause.stopped))
-        .map(|cause| format!("{cause}{}", next(cause.remedy())));
-    let is_new = |warning: &&snapshot::Warning| {
-        warning.is_for_status()
-            && !snapshot.is_repeated(warning)
-            && !warning.reason().is_some_and(is_reported)
-    };
-    let risks = snapshot
-        .warnings
-        .iter()
-        .filter(is_new)
-        .map(|warning| format!("{warning}{}", next(warning.remedy.as_ref())));
-    stopped.chain(risks).collect()
-}
 
-/// Warns if the quorum device is not voting for this node, which would cost quorum at the next node failure.
-fn silent_device(env: &Env<'_>) -> Option<String> {
-    conf::read(env.paths).ok()?.quorum_device()?;
-    let votes = corosync_client::VoteQuorum::open().ok()?.info(NodeId::NONE).ok()?;
-    (votes.flags & corosync_client::info_flags::DEVICE_CAST_VOTE == 0)
-        .then(|| "The quorum device is not voting for this node. Next: pcs quorum device status".to_string())
+    let is_new = |finding: &&Finding| match finding.code {
+        // `pcs status` reports these in upstream's way, or among its notices about fencing.
+        Code::Protection
+        | Code::Fencing
+        | Code::MaintenanceMode
+        | Code::StopAllResources
+        | Code::LeftOver
+        | Code::Blocked
+        | Code::Unmanaged
+        | Code::FenceAction
+        | Code::FenceCycle
+        | Code::Configuration => false,
+        // This is upstream's default for a pair.
+        Code::WaitForAll => false,
+        _ if finding.reason() == Some(&ReasonKind::NoFenceDevices) => false,
+        Code::Stopped if matches!(finding.reason(), Some(ReasonKind::NoQuorum { .. })) => !finding.is_repeat,
+        Code::Stopped => !finding.resources.iter().all(|id| snapshot.is_failing_device(id)),
+        _ => finding.is_warning && !finding.is_repeat,
+    };
+    snapshot.findings.iter().filter(is_new).map(Finding::line).collect()
 }
 
 #[cfg(test)]
@@ -253,7 +203,7 @@ mod tests {
             state("1"),
             state("2")
         );
-        let lines = advice(&Document::parse(&text).unwrap(), Default::default(), &[]);
+        let lines = advice(&Document::parse(&text).unwrap(), Default::default());
         assert_eq!(lines.len(), 1, "{lines:?}");
         assert!(
             lines[0].starts_with("a cannot run: ") && lines[0].ends_with("Next: pcs resource clear a"),

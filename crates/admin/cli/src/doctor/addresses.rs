@@ -4,14 +4,20 @@ use cib_model::resource::Resource;
 use sys::rtnl::Rtnl;
 use xml::Document;
 
-use super::Finding;
+use super::{Check, failed};
 
 /// Each probe waits for 0.3 s, in its own thread.
 const PARALLEL_PROBES: usize = 64;
 
-pub(super) fn conflicts(cib: &Document) -> Vec<Finding> {
-    let Ok(mut kernel) = Rtnl::open() else { return Vec::new() };
-    let (links, addresses) = (kernel.links().unwrap_or_default(), kernel.addresses().unwrap_or_default());
+pub(super) fn conflicts(cib: &Document) -> Vec<Check> {
+    let (links, addresses) = match Rtnl::open()
+        .and_then(|mut kernel| Ok((kernel.links()?, kernel.addresses()?)))
+    {
+        Ok(network) => network,
+        Err(error) => {
+            return vec![failed(format!("the addresses of this host are unknown: {error}"), "ip address")];
+        }
+    };
     let mut held = Vec::new();
     for vip in vip::list(cib) {
         // A cloned address is on several nodes by design.
@@ -30,10 +36,10 @@ pub(super) fn conflicts(cib: &Document) -> Vec<Finding> {
                 .collect();
             for (id, ip, probe) in probes {
                 if let Ok(Ok(Some(mac))) = probe.join() {
-                    findings.push(Err((
+                    findings.push(failed(
                         format!("another host ({mac}) also answers for {ip}, an address of {id}"),
                         format!("remove it from that host, or give {id} another address"),
-                    )));
+                    ));
                 }
             }
         });

@@ -1,20 +1,18 @@
 //! What the checks need from the CIB, the resources that cannot run, and the nodes that cannot be fenced.
 
 use std::path::Path;
-use std::sync::Arc;
 
-use base::iso8601::Zone;
 use cib_model::resource::Resource;
 use pacemaker_client::{Cib, Place};
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, NodeSbd};
-use snapshot::health::{Health, Origin};
-use snapshot::{Cause, Outside, Snapshot};
+use snapshot::health::Origin;
+use snapshot::{Code, Severity, live};
 use status::protection::{Protection, Verdict};
 use xml::{Document, Element};
 
-use super::Finding;
 use super::resources::CIB;
+use super::{Check, failed, passed};
 
 /// The CIB of the running cluster or else the stored one, and whether it is the former.
 pub(super) fn cib() -> (Option<Document>, bool) {
@@ -31,54 +29,62 @@ pub(super) fn has_promotable_clone(cib: &Document) -> bool {
 
 /// Settings of SBD, the quorum device and DLM that would fail with a node. `known` takes precedence over what the nodes have
 /// published in the CIB.
-pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Finding> {
+pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Check> {
     let cluster = ClusterState::read(cib.unwrap_or(&Document::new("cib")).clone(), &Settings::default());
     let mut published = hazards::published(&cluster);
     published.retain(|(node, _)| known.iter().all(|(name, _)| name != node));
     known.extend(published);
     let found = hazards::find(&cluster, snapshot::live::ring().as_ref(), &known);
     if found.is_empty() && known.iter().any(|(_, state)| state.is_some()) {
-        return vec![Ok("the SBD settings, devices and timeouts fit together".into())];
+        return vec![passed("the SBD settings, devices and timeouts fit together")];
     }
-    found.into_iter().map(|(hazard, remedy)| Err((hazard.to_string(), remedy.to_string()))).collect()
+    found.iter().map(Check::of).collect()
 }
 
-/// One finding for each reason why enabled resources cannot run, one for a node that cannot be fenced, and the health.
-pub(super) fn running(cib: Document) -> Vec<Finding> {
-    let missing_port = super::fence_ports::check(&cib);
-    let zone = Zone::Local(sys::clock::utc_offset_s);
-    let published = snapshot::incidents::Published::read();
-    let outside = Outside { now_s: sys::clock::now_s(), zone, published, ..Outside::default() };
-    let snapshot = match Snapshot::new(&Arc::new(cib), &outside) {
-        Ok(snapshot) => snapshot,
-        Err(error) => return vec![Err((error.to_string(), "crm_verify -LV".into()))],
+/// The findings of the running cluster. Risks, and what an administrator has asked for, go to `warnings` and fail no check.
+pub(super) fn running(warnings: &mut Vec<String>) -> Vec<Check> {
+    let overview = match live::connect("relevo doctor", "") {
+        Ok(overview) => overview,
+        Err(error) => {
+            return vec![failed(format!("the state of the cluster is unknown: {error}"), "pcs status")];
+        }
     };
-    let mut findings = stopped_resources(&snapshot);
-    findings.extend(missing_port.as_ref().or(snapshot.protection.as_ref()).and_then(fencing));
-    findings.push(health(&snapshot.health));
-    findings
-}
+    let snapshot = match live::snapshot(&overview) {
+        Ok(snapshot) => snapshot,
+        Err(error) => return vec![failed(error, "crm_verify -LV")],
+    };
 
-/// What an administrator has asked for, such as a node in standby, is shown but does not fail the check.
-fn health(health: &Health) -> Finding {
-    let text = format!("the cluster's health is {}", health.summary());
-    match health.problems.iter().find(|problem| problem.origin == Origin::Fault) {
-        Some(fault) => Err((text, fault.next_step())),
-        None => Ok(text),
+    // Disabled fencing is a decision, and the lack of any device fails the check through the resources that it stops.
+    let is_broken =
+        |it: &Protection| !matches!(it.verdict, Verdict::FencingDisabled { .. } | Verdict::NoDevices);
+    let mut checks = Vec::new();
+    if let Some(Protection { verdict, remedy: Some(remedy) }) =
+        super::fence_ports::check(&overview.cib).filter(is_broken)
+    {
+        checks.push(failed(verdict, remedy));
     }
-}
 
-/// Disabled fencing is the administrator's decision, and the lack of any device is a cause of stopped resources.
-fn fencing(Protection { verdict, remedy }: &Protection) -> Option<Finding> {
-    let is_checked = !matches!(verdict, Verdict::FencingDisabled { .. } | Verdict::NoDevices);
-    Some(Err((verdict.to_string(), remedy.as_ref().filter(|_| is_checked)?.to_string())))
-}
-
-fn stopped_resources(snapshot: &Snapshot) -> Vec<Finding> {
-    let causes = snapshot.causes();
-    if causes.is_empty() {
-        return vec![Ok("nothing prevents the enabled resources from running".into())];
+    for finding in &snapshot.findings {
+        match finding.code {
+            // The checks of the hosts and of their settings include these.
+            Code::Boot | Code::FenceRace | Code::FencingSetup => {}
+            Code::Stopped => checks.push(Check::of(finding)),
+            Code::Protection if snapshot.protection.as_ref().is_some_and(is_broken) => {
+                checks.push(Check::of(finding))
+            }
+            _ if finding.problems.iter().any(|it| it.origin == Origin::Fault) => {
+                checks.push(Check::of(finding))
+            }
+            _ if finding.is_repeat => {}
+            _ => warnings.push(finding.line()),
+        }
     }
-    let remedy = |cause: &Cause<'_>| cause.remedy().map_or_else(|| "relevo why".into(), ToString::to_string);
-    causes.iter().map(|cause| Err((cause.to_string(), remedy(cause)))).collect()
+
+    if snapshot.findings.iter().all(|it| it.code != Code::Stopped && it.severity < Severity::Down) {
+        checks.push(passed("nothing prevents the enabled resources from running"));
+    }
+    if !checks.iter().any(Check::has_failed) {
+        checks.push(passed(format!("the cluster's health is {}", snapshot.health.summary())));
+    }
+    checks
 }

@@ -6,6 +6,7 @@ mod fence_ports;
 mod others;
 mod resources;
 
+use std::fmt::Display;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
@@ -13,7 +14,7 @@ use corosync_client::Detection;
 use fencer::sbd::SbdState;
 use serde::{Deserialize, Serialize};
 use simulate::what_if::detection;
-use status::silenced::{Key, Silenced, Topic};
+use snapshot::{Code, Key, Silenced};
 use sys::networkd;
 use sys::rtnl::Rtnl;
 use xml::Document;
@@ -24,9 +25,6 @@ use crate::definition::{self, Form, JSON, Opt};
 const CONFIGURATION: &str = "/etc/corosync/corosync.conf";
 const USER: &str = "hacluster";
 const GROUP: &str = "haclient";
-
-/// A passed check, or a problem and its fix.
-type Finding = Result<String, (String, String)>;
 
 const LOCAL: Opt = Opt::flag("local", "Check this host only");
 const NO_PCS: Opt =
@@ -59,7 +57,7 @@ struct Report {
     version: String,
     /// The host's clock, in ms since the Unix epoch.
     now_ms: i64,
-    findings: Vec<Found>,
+    findings: Vec<Check>,
     /// The failure-detection timeouts, while Corosync runs.
     #[serde(default)]
     detection: Option<serde_json::Value>,
@@ -68,14 +66,15 @@ struct Report {
     sbd: Option<String>,
     /// Problems of the fencing setup. They concern the whole cluster, so a peer determines them itself.
     #[serde(default)]
-    hazards: Vec<Found>,
+    hazards: Vec<Check>,
     /// What deserves attention, but does not change the exit status.
     #[serde(default)]
     warnings: Vec<String>,
 }
 
+/// One line of the report, in the form in which the nodes exchange it.
 #[derive(Debug, Serialize, Deserialize)]
-struct Found {
+struct Check {
     text: String,
     /// `None` if the check passed.
     remedy: Option<String>,
@@ -87,20 +86,29 @@ struct Found {
     is_silenced: bool,
 }
 
-impl From<Finding> for Found {
-    fn from(finding: Finding) -> Found {
-        let (text, remedy) = finding.map_or_else(|(text, remedy)| (text, Some(remedy)), |text| (text, None));
-        Found { text, remedy, key: None, is_silenced: false }
-    }
+fn passed(text: impl Display) -> Check {
+    Check { text: text.to_string(), remedy: None, key: None, is_silenced: false }
 }
 
-impl Found {
-    /// A finding whose problem `key` can silence.
-    fn silenceable(finding: Finding, key: &Key, silenced: &Silenced) -> Found {
-        let is_silenced = finding.is_err() && silenced.covers(key);
-        let key = finding.is_err().then(|| key.to_string());
-        let found = Found::from(finding);
-        Found { remedy: found.remedy.filter(|_| !is_silenced), key, is_silenced, ..found }
+fn failed(text: impl Display, remedy: impl Display) -> Check {
+    Check { remedy: Some(remedy.to_string()), ..passed(text) }
+}
+
+impl Check {
+    fn of(finding: &snapshot::Finding) -> Check {
+        let remedy = finding.remedy.as_ref().map_or("relevo why".into(), ToString::to_string);
+        Check { key: finding.key().map(|key| key.to_string()), ..failed(finding.with_dependents(), remedy) }
+    }
+
+    fn has_failed(&self) -> bool {
+        self.remedy.is_some()
+    }
+
+    /// Lets `key` silence its failure.
+    fn silenceable(mut self, key: &Key, silenced: &Silenced) -> Check {
+        self.key = self.has_failed().then(|| key.to_string());
+        self.is_silenced = self.remedy.take_if(|_| silenced.covers(key)).is_some();
+        self
     }
 
     fn print(&self) {
@@ -124,30 +132,23 @@ fn run(call: &Call) -> i32 {
     let is_corosync_only = cib.is_none() && has_only_corosync();
     let mut warnings =
         cib.as_ref().map(|cib| procedures::maintenance::enabled_units(cib, &here())).unwrap_or_default();
-    let mut findings: Vec<Found> = match call.has(RESOURCES) {
+    let mut findings: Vec<Check> = match call.has(RESOURCES) {
         true => {
             let (findings, changes) = resources::before_migration();
             warnings.extend(changes);
-            findings.into_iter().map(Found::from).collect()
+            findings
         }
-        false if snapshot::live::is_remote_host() => {
-            remote_host(is_live).into_iter().map(Found::from).collect()
-        }
-        false if is_corosync_only => corosync_host().into_iter().map(Found::from).collect(),
+        false if snapshot::live::is_remote_host() => remote_host(is_live),
+        false if is_corosync_only => corosync_host(),
         false => machine(cib.as_ref(), &silenced, call),
     };
-    findings.extend(expiring_certificates().filter(|_| !call.has(RESOURCES)).map(Found::from));
-    findings.extend(cib.iter().filter(|_| is_live).flat_map(addresses::conflicts).map(Found::from));
+    findings.extend(expiring_certificates().filter(|_| !call.has(RESOURCES)));
+    findings.extend(cib.iter().filter(|_| is_live).flat_map(addresses::conflicts));
     let timeouts = Detection::read().ok().flatten().filter(|_| !call.has(RESOURCES));
     let own_sbd = (!call.has(RESOURCES)).then(|| admin::sbd::local::state(&admin::Paths::default()));
     let mut sbd = Vec::from_iter(own_sbd.clone().map(|state| (here(), state)));
-    let hazards = |sbd| -> Vec<Found> {
-        let found = if call.has(RESOURCES) || is_corosync_only {
-            Vec::new()
-        } else {
-            cluster::hazards(cib.as_ref(), sbd)
-        };
-        found.into_iter().map(Found::from).collect()
+    let hazards = |sbd| -> Vec<Check> {
+        if call.has(RESOURCES) || is_corosync_only { Vec::new() } else { cluster::hazards(cib.as_ref(), sbd) }
     };
     if call.is_json() {
         return print_json(findings, hazards(sbd), warnings, own_sbd.flatten(), timeouts.as_ref());
@@ -162,10 +163,10 @@ fn run(call: &Call) -> i32 {
         ));
     }
     findings.extend(hazards(sbd));
-    if is_for_cluster {
-        findings.extend(cib.filter(|_| is_live).into_iter().flat_map(cluster::running).map(Found::from));
+    if is_for_cluster && is_live {
+        findings.extend(cluster::running(&mut warnings));
     }
-    findings.iter().for_each(Found::print);
+    findings.iter().for_each(Check::print);
     let is_healthy = findings.iter().all(|found| found.remedy.is_none());
     if let Some(timeouts) = &timeouts {
         print_timeouts(timeouts);
@@ -204,33 +205,33 @@ fn here() -> String {
     snapshot::live::facts(None).map_or_else(snapshot::live::host_name, |facts| facts.here)
 }
 
-fn machine(cib: Option<&Document>, silenced: &Silenced, call: &Call) -> Vec<Found> {
+fn machine(cib: Option<&Document>, silenced: &Silenced, call: &Call) -> Vec<Check> {
     let uses_pcs = !call.has(NO_PCS);
     let here = here();
-    let silenceable = |topic: Topic, finding| Found::silenceable(finding, &topic.of(&here), silenced);
-    let mut findings = vec![programs(&call.programs, uses_pcs).into(), user().into()];
-    findings.extend(uses_pcs.then(|| silenceable(Topic::Password, password())));
-    findings.extend([agents().into(), silenceable(Topic::FenceAgents, fence_agents())]);
-    findings.extend(uses_pcs.then(|| log_in().into()));
-    findings.extend(directories().into_iter().chain(configuration()).map(Found::from));
+    let silenceable = |code: Code, finding| Check::silenceable(finding, &code.of(&here), silenced);
+    let mut findings = vec![programs(&call.programs, uses_pcs), user()];
+    findings.extend(uses_pcs.then(|| silenceable(Code::Password, password())));
+    findings.extend([agents(), silenceable(Code::FenceAgents, fence_agents())]);
+    findings.extend(uses_pcs.then(log_in));
+    findings.extend(directories().into_iter().chain(configuration()));
     if resources::is_pacemaker_ours() {
-        findings.extend(resources::look().into_iter().map(Found::from));
+        findings.extend(resources::look());
     }
     findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), uses_pcs, silenceable));
-    findings.extend(firewall().map(|finding| silenceable(Topic::Firewall, finding)));
-    findings.extend(network().into_iter().map(|finding| silenceable(Topic::Network, finding)));
+    findings.extend(firewall().map(|finding| silenceable(Code::Firewall, finding)));
+    findings.extend(network().into_iter().map(|finding| silenceable(Code::Network, finding)));
     findings
 }
 
 /// The certificates of Pacemaker and pcsd that expire within 30 days.
-fn expiring_certificates() -> impl Iterator<Item = Finding> {
+fn expiring_certificates() -> impl Iterator<Item = Check> {
     let pacemaker = pacemakerd::expiring_certificates().into_iter();
     let pcsd = sys::tls::Expiry::of(&admin::Paths::default().pcsd_file("pcsd.crt"), sys::clock::now_s());
     let remedies =
         pacemaker.map(|expiry| (expiry, "replace the file; new connections use it without a restart")).chain(
             pcsd.map(|expiry| (expiry, "pcs pcsd certkey --force CERTIFICATE KEY && systemctl restart pcsd")),
         );
-    remedies.map(|(expiry, remedy)| Err((expiry.to_string(), remedy.into())))
+    remedies.map(|(expiry, remedy)| failed(expiry, remedy))
 }
 
 /// Whether Corosync is configured and Pacemaker is not installed, as on Proxmox VE.
@@ -238,10 +239,10 @@ fn has_only_corosync() -> bool {
     Path::new(CONFIGURATION).exists() && !is_installed("pacemakerd")
 }
 
-fn corosync_host() -> Vec<Finding> {
+fn corosync_host() -> Vec<Check> {
     let asked = |question: &str| unit_is(question, "corosync");
     let mut findings =
-        vec![Ok("Pacemaker is not installed, so only Corosync is checked".into()), corosync_directory()];
+        vec![passed("Pacemaker is not installed, so only Corosync is checked"), corosync_directory()];
     findings.extend(configuration());
     findings.push(check(
         asked("is-enabled"),
@@ -270,7 +271,7 @@ fn corosync_host() -> Vec<Finding> {
 }
 
 /// A remote node needs neither Corosync nor a CIB of its own.
-fn remote_host(is_connected: bool) -> Vec<Finding> {
+fn remote_host(is_connected: bool) -> Vec<Check> {
     let asked = |question: &str| unit_is(question, "pacemaker_remote");
     vec![
         user(),
@@ -292,8 +293,8 @@ fn remote_host(is_connected: bool) -> Vec<Finding> {
 }
 
 fn print_json(
-    findings: Vec<Found>,
-    hazards: Vec<Found>,
+    findings: Vec<Check>,
+    hazards: Vec<Check>,
     warnings: Vec<String>,
     sbd: Option<SbdState>,
     timeouts: Option<&Detection>,
@@ -316,8 +317,8 @@ fn print_json(
     i32::from(!is_healthy)
 }
 
-fn check(is_right: bool, right: &str, wrong: &str, remedy: &str) -> Finding {
-    if is_right { Ok(right.to_owned()) } else { Err((wrong.to_owned(), remedy.to_owned())) }
+fn check(is_right: bool, right: &str, wrong: &str, remedy: &str) -> Check {
+    if is_right { passed(right) } else { failed(wrong, remedy) }
 }
 
 /// Asks the service manager `is-active` or `is-enabled`.
@@ -354,7 +355,7 @@ fn is_installed(program: &str) -> bool {
         .any(|directory| directory.join(program).is_file())
 }
 
-fn programs(names: &[&str], uses_pcs: bool) -> Finding {
+fn programs(names: &[&str], uses_pcs: bool) -> Check {
     // The crm shell is a separate, optional package.
     let is_needed = |name: &str| name != "crm" && (uses_pcs || !matches!(name, "pcs" | "pcsd"));
     let missing: Vec<&str> =
@@ -368,7 +369,7 @@ fn programs(names: &[&str], uses_pcs: bool) -> Finding {
     )
 }
 
-fn user() -> Finding {
+fn user() -> Check {
     let is_there = sys::accounts::user_id(USER).is_some() && sys::accounts::group_id(GROUP).is_some();
     let wrong = format!("user {USER} or group {GROUP} does not exist");
     // dpkg refuses to run while the owner of a directory that it tracks is missing, so no package can restore this user.
@@ -378,10 +379,10 @@ fn user() -> Finding {
     check(is_there, "the cluster user exists", &wrong, &remedy)
 }
 
-fn password() -> Finding {
+fn password() -> Check {
     let shadow = std::fs::read_to_string("/etc/shadow");
     let Ok(shadow) = shadow else {
-        return Err(("cannot check whether hacluster has a password".into(), "sudo relevo doctor".into()));
+        return failed("cannot check whether hacluster has a password", "sudo relevo doctor");
     };
     let lines = shadow.lines().filter_map(|line| line.split_once(':'));
     let password = lines.filter(|(name, _)| *name == USER).find_map(|(_, rest)| rest.split(':').next());
@@ -394,7 +395,7 @@ fn password() -> Finding {
     )
 }
 
-fn agents() -> Finding {
+fn agents() -> Check {
     let is_there = Path::new("/usr/lib/ocf/resource.d/heartbeat").is_dir();
     check(
         is_there,
@@ -404,7 +405,7 @@ fn agents() -> Finding {
     )
 }
 
-fn fence_agents() -> Finding {
+fn fence_agents() -> Check {
     let entries = std::fs::read_dir("/usr/sbin").into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
     let agents: Vec<String> = names.filter(|name| name.starts_with("fence_")).collect();
@@ -420,13 +421,13 @@ fn fence_agents() -> Finding {
     check(!agents.is_empty(), found, wrong, &install("fence-agents", "fence-agents-all", false))
 }
 
-fn log_in() -> Finding {
+fn log_in() -> Check {
     let is_there = Path::new("/etc/pam.d/pcsd").exists();
     let wrong = "/etc/pam.d/pcsd is missing, so PAM falls back to the service 'other'";
     check(is_there, "pcsd has a PAM configuration", wrong, &install("pcs", "pcs", true))
 }
 
-fn corosync_directory() -> Finding {
+fn corosync_directory() -> Check {
     let exists = Path::new("/var/lib/corosync").is_dir();
     check(
         exists,
@@ -436,7 +437,7 @@ fn corosync_directory() -> Finding {
     )
 }
 
-fn directories() -> Vec<Finding> {
+fn directories() -> Vec<Check> {
     let mut findings = vec![corosync_directory()];
     for directory in ["/var/lib/pacemaker/cib", "/var/lib/pacemaker/pengine"] {
         let owner = sys::accounts::user_id(USER);
@@ -450,25 +451,25 @@ fn directories() -> Vec<Finding> {
     findings
 }
 
-fn configuration() -> Vec<Finding> {
+fn configuration() -> Vec<Check> {
     let path = Path::new(CONFIGURATION);
     if !path.exists() {
         let remedy = "relevo vip add ADDRESS --nodes A,B; or pcs host auth A B, \
                       then pcs cluster setup NAME A B --start --enable";
-        return vec![Err(("this host is not part of a cluster yet".into(), remedy.into()))];
+        return vec![failed("this host is not part of a cluster yet", remedy)];
     }
     let map = match corosync::daemon::read_config(path) {
         Ok(map) => map,
         Err(error) => {
-            return vec![Err((error.to_string(), format!("edit {CONFIGURATION}, then corosync -t")))];
+            return vec![failed(&error, format!("edit {CONFIGURATION}, then corosync -t"))];
         }
     };
     let mut findings = vec![match corosync::daemon::check(&map) {
-        Ok(()) => Ok(format!("{CONFIGURATION} is valid")),
-        Err(error) => Err((error.to_string(), format!("edit {CONFIGURATION}, then corosync -t"))),
+        Ok(()) => passed(format!("{CONFIGURATION} is valid")),
+        Err(error) => failed(&error, format!("edit {CONFIGURATION}, then corosync -t")),
     }];
     if let Some(text) = corosync::daemon::missing_address(&map) {
-        findings.push(Err((text, format!("ip address; compare it with ring0_addr in {CONFIGURATION}"))));
+        findings.push(failed(text, format!("ip address; compare it with ring0_addr in {CONFIGURATION}")));
     }
     let keys = map.with_prefix("nodelist.node.").filter(|(key, _)| key.ends_with(".ring0_addr"));
     let resolve = |name| sys::names::address(corosync::settings::without_zone(name)).unwrap_or_default();
@@ -476,12 +477,12 @@ fn configuration() -> Vec<Finding> {
     let is_networked = nodes.iter().any(|(_, found)| found.first().is_some_and(|ip| !ip.is_loopback()));
     for (name, found) in &nodes {
         findings.push(match found.first() {
-            None => Err((format!("cannot resolve node {name}"), "add it to /etc/hosts".into())),
-            Some(ip) if ip.is_loopback() && is_networked => Err((
+            None => failed(format!("cannot resolve node {name}"), "add it to /etc/hosts"),
+            Some(ip) if ip.is_loopback() && is_networked => failed(
                 format!("node {name} resolves to the loopback address {ip}, which other nodes cannot reach"),
                 format!("remove {name} from the line for {ip} in /etc/hosts, or set up the cluster with addr=ADDRESS"),
-            )),
-            Some(_) => Ok(format!("node {name} has an address")),
+            ),
+            Some(_) => passed(format!("node {name} has an address")),
         });
     }
     findings
@@ -490,11 +491,11 @@ fn configuration() -> Vec<Finding> {
 fn services(
     has_promotable_clone: bool,
     uses_pcs: bool,
-    silenceable: impl Fn(Topic, Finding) -> Found,
-) -> Vec<Found> {
+    silenceable: impl Fn(Code, Check) -> Check,
+) -> Vec<Check> {
     if !Path::new("/run/systemd/system").exists() {
         let text = "systemd is not running, so nothing starts the cluster services";
-        return vec![Err((text.into(), "start them manually".into())).into()];
+        return vec![failed(text, "start them manually")];
     }
     let pcsd = check(
         unit_is("is-active", "pcsd"),
@@ -502,26 +503,29 @@ fn services(
         "pcsd is not running",
         "systemctl enable --now pcsd",
     );
-    let mut findings = Vec::from_iter(uses_pcs.then(|| silenceable(Topic::Pcsd, pcsd)));
+    let mut findings = Vec::from_iter(uses_pcs.then(|| silenceable(Code::Pcsd, pcsd)));
     if Path::new(CONFIGURATION).exists() {
         let is_enabled = unit_is("is-enabled", "corosync") && unit_is("is-enabled", "pacemaker");
         let wrong = "cluster services are not enabled at boot";
         let boot = match !is_enabled && has_promotable_clone {
             // A failed primary must be rebuilt before it rejoins.
-            true => Ok(format!("{wrong}, as guides for replicated databases recommend")),
+            true => passed(format!("{wrong}, as guides for replicated databases recommend")),
             false => check(is_enabled, "cluster services are enabled at boot", wrong, "pcs cluster enable"),
         };
-        findings.push(silenceable(Topic::Boot, boot));
+        findings.push(silenceable(Code::Boot, boot));
         let runs = unit_is("is-active", "corosync") && unit_is("is-active", "pacemaker");
-        findings.push(
-            check(runs, "the cluster is running", "the cluster is not running", "pcs cluster start").into(),
-        );
+        findings.push(check(
+            runs,
+            "the cluster is running",
+            "the cluster is not running",
+            "pcs cluster start",
+        ));
     }
     findings
 }
 
 /// Interfaces from which the network manager would remove virtual IPs, if any.
-fn network() -> Vec<Finding> {
+fn network() -> Vec<Check> {
     let links = Rtnl::open().and_then(|mut kernel| kernel.links()).unwrap_or_default();
     let forgetful = links.iter().filter(|link| !link.is_loopback()).filter_map(|link| {
         let file = networkd::forgetful(Path::new("/"), link.index)?;
@@ -529,13 +533,13 @@ fn network() -> Vec<Finding> {
             "systemd-networkd removes virtual IPs from {} whenever it reconfigures that interface",
             link.name
         );
-        Some(Err((text, networkd::remedy(&file))))
+        Some(failed(text, networkd::remedy(&file)))
     });
     forgetful.collect()
 }
 
 /// Applies only if firewalld is running, which has a named service for the cluster ports.
-fn firewall() -> Option<Finding> {
+fn firewall() -> Option<Check> {
     if !succeeds("firewall-cmd", &["--state"]) {
         return None;
     }

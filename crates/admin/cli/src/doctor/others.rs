@@ -9,9 +9,9 @@ use base::NodeId;
 use corosync_client::{Cfg, Cmap, Map};
 use fencer::sbd::SbdState;
 use snapshot::hazards::NodeSbd;
-use status::silenced::{Silenced, Topic};
+use snapshot::{Code, Silenced};
 
-use super::{CONFIGURATION, Finding, Found, Report};
+use super::{CONFIGURATION, Check, Report, failed, passed};
 
 const KNOWN_HOSTS: &str = "/var/lib/pcsd/known-hosts";
 const LIMIT: Duration = Duration::from_secs(20);
@@ -43,18 +43,18 @@ pub(super) fn look(
     silenced: &Silenced,
     sbd: &mut Vec<NodeSbd>,
     warnings: &mut Vec<String>,
-) -> Vec<Found> {
+) -> Vec<Check> {
     let known = KnownHosts::load(Path::new(KNOWN_HOSTS)).unwrap_or_default().hosts;
     let (mut told, ours) =
-        (BTreeMap::<String, Vec<Found>>::new(), std::fs::read_to_string(CONFIGURATION).unwrap_or_default());
+        (BTreeMap::<String, Vec<Check>>::new(), std::fs::read_to_string(CONFIGURATION).unwrap_or_default());
     let mut hosts = Vec::new();
     for node in nodes {
         match known.get(&node.name) {
             Some(host) => hosts.push(host),
             None => {
                 let problem =
-                    ("this host is not authenticated to it".into(), format!("pcs host auth {}", node.name));
-                let found = Found::silenceable(Err(problem), &Topic::Pcsd.of(&node.name), silenced);
+                    failed("this host is not authenticated to it", format!("pcs host auth {}", node.name));
+                let found = problem.silenceable(&Code::Pcsd.of(&node.name), silenced);
                 told.entry(node.name.clone()).or_default().push(found);
             }
         }
@@ -71,9 +71,7 @@ pub(super) fn look(
     let client = match Client::new() {
         Ok(client) => client,
         Err(error) => {
-            return vec![
-                Err((format!("cannot query the other nodes: {error}"), "pcs status pcsd".into())).into(),
-            ];
+            return vec![failed(format!("cannot query the other nodes: {error}"), "pcs status pcsd")];
         }
     };
     let begun_ms = now_ms();
@@ -89,20 +87,17 @@ pub(super) fn look(
         told.entry(host.name.clone()).or_default().extend(match reply {
             Ok(text) => of_report(&host.name, &text, [begun_ms, now_ms()], silenced),
             Err(error) => {
-                let found = |finding| Found::silenceable(finding, &Topic::Pcsd.of(&host.name), silenced);
+                let found = |finding| Check::silenceable(finding, &Code::Pcsd.of(&host.name), silenced);
                 of_error(&host.name, &error).into_iter().map(found).collect()
             }
         });
     });
     client.run(calls(&hosts, "remote/get_corosync_conf"), |host, reply| {
         if reply.is_ok_and(|text| text.trim() != ours.trim()) {
-            told.entry(host.name.clone()).or_default().push(
-                Err((
-                    format!("its {CONFIGURATION} differs from the local one"),
-                    "pcs cluster sync   (run on the node with the correct file)".into(),
-                ))
-                .into(),
-            );
+            told.entry(host.name.clone()).or_default().push(failed(
+                format!("its {CONFIGURATION} differs from the local one"),
+                "pcs cluster sync   (run on the node with the correct file)",
+            ));
         }
     });
     let mut engine = Cfg::open().ok();
@@ -110,13 +105,13 @@ pub(super) fn look(
     for node in nodes {
         let mut own = told.remove(&node.name).unwrap_or_default();
         if let Some(engine) = &mut engine {
-            own.extend(links(engine, node).into_iter().map(Found::from));
+            own.extend(links(engine, node));
         }
         if own.is_empty() {
-            all.push(Ok(format!("{} passed all checks", node.name)).into());
+            all.push(passed(format!("{} passed all checks", node.name)));
         }
         all.extend(
-            own.into_iter().map(|found| Found { text: format!("{}: {}", node.name, found.text), ..found }),
+            own.into_iter().map(|found| Check { text: format!("{}: {}", node.name, found.text), ..found }),
         );
     }
     all
@@ -127,35 +122,35 @@ fn now_ms() -> i64 {
 }
 
 /// The problems in a node's own report. `asked_ms` is the local time span of the request.
-fn of_report(name: &str, text: &str, asked_ms: [i64; 2], silenced: &Silenced) -> Vec<Found> {
+fn of_report(name: &str, text: &str, asked_ms: [i64; 2], silenced: &Silenced) -> Vec<Check> {
     let Ok(report) = serde_json::from_str::<Report>(text) else {
-        let problem = ("its response cannot be parsed".into(), "relevo doctor   (run on that node)".into());
-        return vec![Err(problem).into()];
+        let problem = failed("its response cannot be parsed", "relevo doctor   (run on that node)");
+        return vec![problem];
     };
     let problems = report.findings.into_iter().filter(|found| found.remedy.is_some() || found.is_silenced);
-    let on_node = |found: Found| Found {
+    let on_node = |found: Check| Check {
         remedy: found.remedy.map(|remedy| format!("{remedy}   (run on {name})")),
         ..found
     };
-    let mut found: Vec<Found> = problems.map(on_node).collect();
+    let mut found: Vec<Check> = problems.map(on_node).collect();
     let ahead_ms = (report.now_ms - asked_ms[1]).max(0) - (asked_ms[0] - report.now_ms).max(0);
     if ahead_ms.abs() > CLOCK_MS {
         let way = if ahead_ms > 0 { "ahead of" } else { "behind" };
         let seconds = (ahead_ms.abs() + 500) / 1_000;
         let text = format!("its clock is {seconds} s {way} the local clock");
-        let problem = (text, "timedatectl set-ntp true   (on both nodes)".into());
-        found.push(Found::silenceable(Err(problem), &Topic::Clocks.of(name), silenced));
+        let problem = failed(text, "timedatectl set-ntp true   (on both nodes)");
+        found.push(problem.silenceable(&Code::Clocks.of(name), silenced));
     }
     if report.version != env!("CARGO_PKG_VERSION") {
         let text =
             format!("it runs Relevo {}, but this host runs {}", report.version, env!("CARGO_PKG_VERSION"));
-        found.push(Err((text, "upgrade the node with the older version".into())).into());
+        found.push(failed(text, "upgrade the node with the older version"));
     }
     found
 }
 
-fn of_error(name: &str, error: &ReplyError) -> Option<Finding> {
-    Some(Err(match error {
+fn of_error(name: &str, error: &ReplyError) -> Option<Check> {
+    let (text, remedy): (String, String) = match error {
         // Another pcsd implementation, which lacks this call.
         ReplyError::Status { status: 404, .. } => return None,
         ReplyError::Unreachable { cause, .. } => {
@@ -174,11 +169,12 @@ fn of_error(name: &str, error: &ReplyError) -> Option<Finding> {
         ReplyError::InvalidResponse { .. } => {
             (error.to_string(), format!("systemctl status pcsd   (run on {name})"))
         }
-    }))
+    };
+    Some(failed(text, remedy))
 }
 
 /// Checks Corosync's links to a node.
-fn links(engine: &mut Cfg, node: &Node) -> Vec<Finding> {
+fn links(engine: &mut Cfg, node: &Node) -> Vec<Check> {
     let Ok(status) = engine.node_status(node.id) else { return Vec::new() };
     let mut statistics = Cmap::open_map(Map::Statistics).ok();
     let mut found = Vec::new();
@@ -189,15 +185,15 @@ fn links(engine: &mut Cfg, node: &Node) -> Vec<Finding> {
         let key = format!("stats.knet.node{}.link{}.mtu", node.id, link.link);
         let told = statistics.as_mut().and_then(|map| map.find(&key).ok().flatten()?.as_u64());
         if !link.connected {
-            found.push(Err((
+            found.push(failed(
                 format!("{which} is down"),
-                "corosync-cfgtool -n   (shows the direction); are UDP ports 5405 to 5412 open?".into(),
-            )));
+                "corosync-cfgtool -n   (shows the direction); are UDP ports 5405 to 5412 open?",
+            ));
         } else if let Some(bytes) = told.filter(|bytes| (1..PACKET_MIN).contains(bytes)) {
-            found.push(Err((
+            found.push(failed(
                 format!("the path MTU of {which} is only {bytes} bytes"),
-                "ip link   (compare the MTU along the path)".into(),
-            )));
+                "ip link   (compare the MTU along the path)",
+            ));
         }
     }
     found

@@ -9,7 +9,7 @@ use std::time::Duration;
 use cib_model::{properties, renamed};
 use xml::{Document, Element};
 
-use super::{CONFIGURATION, Finding};
+use super::{CONFIGURATION, Check, failed, passed};
 
 pub(super) const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 const WAY_BACK: &str = "keep the distribution's pacemaker package, or return to it (man relevo)";
@@ -24,7 +24,7 @@ pub(super) fn is_pacemaker_ours() -> bool {
 
 /// The findings of `--resources`. They include corosync.conf, unless another cluster's CIB is being checked.
 /// The second result is what this program's scheduler would do.
-pub(super) fn before_migration() -> (Vec<Finding>, Vec<String>) {
+pub(super) fn before_migration() -> (Vec<Check>, Vec<String>) {
     let is_local = std::env::var_os("CIB_file").is_none_or(|name| name.is_empty());
     let (mut findings, mut cib) = match read() {
         Ok(cib) => (of_configuration(&cib, true), Some(cib)),
@@ -39,17 +39,17 @@ pub(super) fn before_migration() -> (Vec<Finding>, Vec<String>) {
         && Path::new(CONFIGURATION).exists()
         && let Err(cause) = check_corosync()
     {
-        findings.retain(Result::is_err);
+        findings.retain(Check::has_failed);
         let remedy =
             format!("change {CONFIGURATION} on all nodes first, or keep the distribution's packages");
-        findings.push(Err((format!("Relevo's Corosync would not start: {cause}"), remedy)));
+        findings.push(failed(format!("Relevo's Corosync would not start: {cause}"), remedy));
     }
     (findings, changes)
 }
 
 /// Returns a warning for each change. They fail no check, because the rpm packages would then refuse an installation whose
 /// effects the administrator accepts.
-fn preview(cib: &Document, findings: &mut Vec<Finding>) -> Vec<String> {
+fn preview(cib: &Document, findings: &mut Vec<Check>) -> Vec<String> {
     if !cib_model::status::nodes(cib).any(|node| node.is_online()) {
         return Vec::new();
     }
@@ -59,7 +59,7 @@ fn preview(cib: &Document, findings: &mut Vec<Finding>) -> Vec<String> {
         Err(error) => return vec![format!("it is unknown what this version's scheduler would do: {error}")],
     };
     if changes.is_empty() {
-        findings.push(Ok("this version's scheduler would leave all services as they are".into()));
+        findings.push(passed("this version's scheduler would leave all services as they are"));
     }
     changes
         .iter()
@@ -73,21 +73,21 @@ fn check_corosync() -> Result<(), String> {
 }
 
 /// The findings beside the other checks, which report renamed properties themselves.
-pub(super) fn look() -> Vec<Finding> {
+pub(super) fn look() -> Vec<Check> {
     read().map_or_else(|finding| vec![finding], |cib| of_configuration(&cib, false))
 }
 
-fn read() -> Result<Document, Finding> {
+fn read() -> Result<Document, Check> {
     let named = std::env::var_os("CIB_file").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = named.as_deref().unwrap_or(Path::new(CIB));
     let unread = |cause: String, remedy: String| {
-        Err(Err((format!("{} cannot be read: {cause}", path.display()), remedy)))
+        Err(failed(format!("{} cannot be read: {cause}", path.display()), remedy))
     };
     match std::fs::read(path).map(|bytes| Document::parse_bytes(&bytes)) {
         Ok(Ok(cib)) => Ok(cib),
         Ok(Err(error)) => unread(error.to_string(), format!("crm_verify -V -x {}", path.display())),
         Err(error) if error.kind() == ErrorKind::NotFound && named.is_none() => {
-            Err(Ok("no resources are configured on this host".into()))
+            Err(passed("no resources are configured on this host"))
         }
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
             unread(error.to_string(), "sudo relevo doctor".into())
@@ -96,18 +96,18 @@ fn read() -> Result<Document, Finding> {
     }
 }
 
-fn of_configuration(cib: &Document, checks_properties: bool) -> Vec<Finding> {
+fn of_configuration(cib: &Document, checks_properties: bool) -> Vec<Check> {
     let root = cib.root_element();
     let within = |section| root.path(&["configuration", section]).into_iter().flat_map(|it| it.descendants());
 
     let resources = within("resources").filter(|element| matches!(element.name(), "primitive" | "template"));
     let faults = resources.filter_map(|resource| lack(&resource));
-    let mut findings: Vec<Finding> = faults.map(|text| Err((text, WAY_BACK.into()))).collect();
+    let mut findings: Vec<Check> = faults.map(|text| failed(text, WAY_BACK)).collect();
     if checks_properties {
         findings.extend(renamed_properties(cib));
     }
     if findings.is_empty() {
-        findings.push(Ok("Relevo supports everything in the configuration".into()));
+        findings.push(passed("Relevo supports everything in the configuration"));
     }
     let has_guest = |element: Element<'_>| element.name() == "bundle" && element.child("primitive").is_some();
     if !cib_model::nodes::remotes(cib).is_empty() || within("resources").any(has_guest) {
@@ -117,11 +117,10 @@ fn of_configuration(cib: &Document, checks_properties: bool) -> Vec<Finding> {
 }
 
 /// The renamed properties that change their effect with the packages: Pacemaker before 3.0.2 reads only the former name.
-fn renamed_properties(cib: &Document) -> Vec<Finding> {
+fn renamed_properties(cib: &Document) -> Vec<Check> {
     let options = admin::property::in_effect(cib);
     let conflicts = snapshot::hazards::conflicts(&options);
-    let mut findings: Vec<Finding> =
-        conflicts.map(|(hazard, remedy)| Err((hazard.to_string(), remedy.to_string()))).collect();
+    let mut findings: Vec<Check> = conflicts.map(|finding| Check::of(&finding)).collect();
     let version = properties::configured(cib, "dc-version").unwrap_or_default();
     let numbers: Vec<u32> = version.split(['.', '-']).map_while(|part| part.parse().ok()).take(3).collect();
     if numbers.is_empty() || numbers >= vec![3, 0, 2] || version.contains("relevo") {
@@ -131,23 +130,22 @@ fn renamed_properties(cib: &Document) -> Vec<Finding> {
         if let (Some(value), None) =
             (properties::configured(cib, current), properties::configured(cib, former))
         {
-            findings.push(Err((
+            findings.push(failed(
                 format!("Pacemaker {version} ignores {current}={value}, but Relevo applies it as {former}"),
                 format!("crm_attribute --name {current} --delete, then set {former} if you want that value"),
-            )));
+            ));
         }
     }
     findings
 }
 
 /// A connection that cannot start gets its remote node fenced.
-pub(super) fn remote_key() -> Finding {
+pub(super) fn remote_key() -> Check {
     match pacemakerd::check_remote_key() {
-        Ok(()) => Ok("this node has credentials for Pacemaker Remote".into()),
-        Err(cause) => Err((
-            format!("this node cannot use Pacemaker Remote: {cause}"),
-            "ls -l /etc/pacemaker/authkey".into(),
-        )),
+        Ok(()) => passed("this node has credentials for Pacemaker Remote"),
+        Err(cause) => {
+            failed(format!("this node cannot use Pacemaker Remote: {cause}"), "ls -l /etc/pacemaker/authkey")
+        }
     }
 }
 
@@ -213,7 +211,10 @@ mod tests {
                 "<cib><configuration><crm_config><cluster_property_set id='o'>{pairs}</cluster_property_set>\
                  </crm_config></configuration></cib>"
             );
-            of_configuration(&Document::parse(&text).unwrap(), true).iter().filter(|it| it.is_err()).count()
+            of_configuration(&Document::parse(&text).unwrap(), true)
+                .iter()
+                .filter(|it| it.has_failed())
+                .count()
         };
         assert_eq!(problems("dc-version=2.1.5-a3f44794f94 stonith-enabled=true fencing-enabled=false"), 1);
         assert_eq!(problems("dc-version=2.1.5-a3f44794f94 fencing-enabled=false"), 1);

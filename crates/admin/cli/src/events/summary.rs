@@ -1,13 +1,12 @@
 //! `relevo events --summary`: availability, downtime and failovers, as the web UI's timeline shows them.
 
-use std::sync::Arc;
-
 use base::ExitCode;
 use event_log::history::{Availability, Failover, Interval, Summary, duration};
+use event_log::incident::Bound;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use snapshot::history::EventLog;
-use snapshot::{Snapshot, live};
+use snapshot::live;
 
 use super::{Request, empty, time, unreadable};
 use crate::{err, out};
@@ -15,10 +14,8 @@ use crate::{err, out};
 const DEFAULT_PERIOD_MS: i64 = 30 * 86_400_000;
 
 pub(super) fn show(request: &Request) -> ExitCode {
-    let snapshot = live::connect("relevo events", "").ok().and_then(|overview| {
-        let outside = live::facts(Some(&overview))?.outside();
-        Snapshot::new(&Arc::new(overview.cib), &outside).ok()
-    });
+    let snapshot =
+        live::connect("relevo events", "").ok().and_then(|overview| live::snapshot(&overview).ok());
     let log = match EventLog::read(snapshot.as_ref()) {
         Ok(log) if log.events.is_empty() => return empty(),
         Ok(log) => log,
@@ -80,7 +77,8 @@ fn lines(summary: &Summary<'_>) -> Vec<String> {
                 .to_node
                 .as_ref()
                 .map_or("no recovery recorded".into(), |node| format!("recovered on {node}"));
-            format!("    {}: down for {}, {end}", outage.resource, duration(outage.downtime_ms(to_ms)))
+            let bound = if outage.undetected_ms > 0 { Bound::AtMost } else { Bound::Exact };
+            format!("    {}: down for {}, {end}", outage.resource, bound.qualify(outage.downtime_ms(to_ms)))
         }));
     }
     if !summary.gaps.is_empty() {
@@ -102,7 +100,7 @@ fn row(figures: &Availability) -> [String; 8] {
     [
         figures.resource.clone(),
         figures.percent().map_or("-".into(), |percent| format!("{percent}%")),
-        duration(figures.down_ms),
+        figures.downtime().english,
         figures.outages.to_string(),
         optional(figures.longest_outage_ms),
         figures.failures.to_string(),
@@ -121,7 +119,7 @@ fn to_json(summary: &Summary<'_>) -> Value {
     let failover = |failover: &&Failover| {
         let outages = failover.outages.iter().map(|outage| {
             let mut object = json!({"resource": outage.resource, "from_node": outage.from_node, "to_node": outage.to_node});
-            object["down_ms"] = outage.downtime_ms(to_ms).into();
+            object["down_ms"] = outage.observed_ms(to_ms).into();
             object
         });
         json!({"at_ms": failover.at_ms, "cause": failover.cause, "phases": failover.phases, "outages": outages.collect::<Value>()})

@@ -169,6 +169,10 @@ impl Metrics {
             }
         }
 
+        // A count of 0 would resolve an alert although nothing is known.
+        if snapshot.are_incidents_unknown {
+            return;
+        }
         for severity in [Severity::Warning, Severity::Critical] {
             let count = snapshot.incidents.iter().filter(|it| it.severity() == severity).count();
             self.add("relevo_incidents_open", &[cluster, ("severity", severity.name())], count as f64);

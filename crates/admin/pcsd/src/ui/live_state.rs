@@ -25,8 +25,6 @@ const CLIENT: &str = "pcsd";
 const DEBOUNCE: Duration = Duration::from_millis(40);
 /// How often the connection is checked, and the links and fencing history are polled.
 const TICK: Duration = Duration::from_secs(1);
-/// How long it is cached whether the cluster starts at boot.
-const BOOT_CACHE_TIME: Duration = Duration::from_secs(5);
 /// The pause before retrying a cluster that is not running, and between checks for receivers.
 const PAUSE: Duration = Duration::from_millis(500);
 /// The maximum number of rendered views cached per state.
@@ -160,7 +158,6 @@ pub fn read(user: &str) -> Observed {
     match live::connect(CLIENT, user) {
         Ok(overview) => match live::facts(Some(&overview)) {
             Some(mut facts) => {
-                facts.starts_at_boot = starts_at_boot();
                 // The event log is not filtered by ACLs.
                 let is_filtered = !user.is_empty() && user != SUPERUSER;
                 if is_filtered {
@@ -176,28 +173,6 @@ pub fn read(user: &str) -> Observed {
             stopped(live::facts(None), reason(&error), is_hidden)
         }
     }
-}
-
-/// Whether the cluster starts at boot, and when that was checked.
-static BOOT: Mutex<Option<(Instant, Option<bool>)>> = Mutex::new(None);
-
-/// Whether the cluster starts at boot, if known. The result is cached, because each check starts a process.
-fn starts_at_boot() -> Option<bool> {
-    let known = *BOOT.lock().ok()?;
-    if let Some((at, is_started)) = known
-        && at.elapsed() < BOOT_CACHE_TIME
-    {
-        return is_started;
-    }
-
-    let is_started = are_enabled();
-    *BOOT.lock().ok()? = Some((Instant::now(), is_started));
-    is_started
-}
-
-fn are_enabled() -> Option<bool> {
-    let text = sys::service::query(&["is-enabled", "corosync", "pacemaker"]).ok()?.stdout_text();
-    Some(!text.lines().any(|line| line.trim() == "disabled"))
 }
 
 /// The version and quorum state of a CIB. If these are unchanged, so is the rest.
@@ -252,8 +227,7 @@ fn follow(state: &watch::Sender<Latest>) -> Result<(), Error> {
     }
     let mut last: Option<(Vec<String>, Facts)> = None;
     while state.receiver_count() > 0 {
-        let Some(mut facts) = live::facts(Some(&overview)) else { return Err(Error::NotConnected) };
-        facts.starts_at_boot = starts_at_boot();
+        let Some(facts) = live::facts(Some(&overview)) else { return Err(Error::NotConnected) };
         let now = (version(&overview.cib), facts);
         if last.as_ref() != Some(&now) {
             publish(state, Arc::new(shown(overview.cib.clone(), now.1.clone())));

@@ -31,6 +31,7 @@ pub(super) fn keys(view: &View) -> BTreeSet<String> {
 
 fn key(problem: &Problem) -> String {
     accepted::key(problem)
+        .map(|key| key.to_string())
         .unwrap_or_else(|| format!("down:{}", problem.resource.as_deref().unwrap_or_default()))
 }
 

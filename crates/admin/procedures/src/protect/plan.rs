@@ -7,7 +7,7 @@ use admin::sbd::{self, Enable};
 use cib_model::Pairs;
 use fencer::sbd::SbdState;
 use scheduler::{ClusterState, Settings};
-use snapshot::hazards::{self, Hazard, NodeSbd};
+use snapshot::hazards::{self, NodeSbd};
 use snapshot::{DeviceTimeouts, RingSettings};
 use status::Remedy;
 use status::fencing_delay::FencingDelay;
@@ -61,8 +61,8 @@ pub enum Refusal {
     Offline(String),
     #[error("Resources are unmanaged or in maintenance mode, so the nodes cannot be restarted safely")]
     Unmanaged,
-    #[error("The present settings must be corrected first: {0}. Next: {1}")]
-    Hazard(Hazard, Remedy),
+    #[error("The present settings must be corrected first: {}", .0.line())]
+    Hazard(Box<snapshot::Finding>),
     #[error(
         "The watchdog timeout of SBD ({watchdog_s} s) is not longer than the token timeout, so a stall that Corosync \
          tolerates would reset a node. Raise it to {least_s} s first"
@@ -225,9 +225,9 @@ impl Planner<'_> {
         let mut properties = Pairs::default();
         let mut ring = RingSettings::of(&self.facts.conf);
         if !self.cluster.config.options.fencing_enabled
-            && let Some((hazard, remedy)) = hazards::short_token(&ring)
+            && let Some(hazard) = hazards::short_token(&ring)
         {
-            return Err(Refusal::Hazard(hazard, remedy));
+            return Err(Refusal::Hazard(hazard.into()));
         }
         // Otherwise a fenced node that boots without contact to its peer would fence that peer.
         if ring.is_two_node && ring.skips_wait_for_all {
@@ -397,18 +397,15 @@ impl Planner<'_> {
     fn check_existing(&self, ring: &RingSettings, nodes: &[NodeSbd]) -> Result<(), Refusal> {
         // Enabling SBD removes `stonith-watchdog-timeout`.
         let is_new = self.facts.nodes.iter().all(|(_, survey)| survey.sbd.is_none());
-        let is_corrected = |hazard: &Hazard| {
-            matches!(
-                hazard,
-                Hazard::ShortWait { .. }
-                    | Hazard::ShortFencingTimeout { .. }
-                    | Hazard::DlmWithoutFencing { .. }
-            ) || (is_new && *hazard == Hazard::WaitWithDisks)
+        let is_corrected = |hazard: &snapshot::Finding| match hazard.remedy {
+            Some(Remedy::SetTimeout { seconds, .. }) => seconds > 0 || is_new,
+            Some(Remedy::Protect) => true,
+            _ => false,
         };
         let mut found = hazards::find(self.cluster, Some(ring), nodes).into_iter();
         found
-            .find(|(hazard, _)| !is_corrected(hazard))
-            .map_or(Ok(()), |(hazard, remedy)| Err(Refusal::Hazard(hazard, remedy)))
+            .find(|hazard| !is_corrected(hazard))
+            .map_or(Ok(()), |hazard| Err(Refusal::Hazard(hazard.into())))
     }
 
     fn enable(&self, timeouts: Timeouts, ring: &RingSettings) -> Enable {

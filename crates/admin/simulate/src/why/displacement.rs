@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use base::Score;
+use base::{Score, Text, text};
 use scheduler::config::{Kind, QuorumPolicy};
 use scheduler::placement::{ScoreReason, ScoreStep};
 use scheduler::{NodeIdx, ResourceIdx, Role, Schedule};
@@ -28,29 +28,37 @@ pub enum Displacement {
     NotPromoted { best: String },
 }
 
-/// One sentence, without the full stop and the remedy.
-impl fmt::Display for Displaced {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { resource, reason, .. } = self;
+impl Displaced {
+    pub fn summary(&self) -> Text {
+        let id = &self.resource;
+        let named = |nodes: &[String]| Text { english: list(nodes), spanish: nodes.join(", ") };
         match &self.displacement {
             Displacement::Running { nodes, preferred } => {
-                write!(
-                    f,
-                    "{resource} is running on {}, not on its preferred node {preferred}: {reason}",
-                    list(nodes)
+                let nodes = named(nodes);
+                text!(
+                    "{id} is running on {nodes}, not on its preferred node {preferred}",
+                    "{id} se ejecuta en {nodes:#} y no en su nodo preferido, {preferred}"
                 )
             }
             Displacement::Promoted { nodes, preferred } => {
-                write!(
-                    f,
-                    "{resource} is promoted on {}, not on its preferred node {preferred}: {reason}",
-                    list(nodes)
+                let nodes = named(nodes);
+                text!(
+                    "{id} is promoted on {nodes}, not on its preferred node {preferred}",
+                    "{id} está promovido en {nodes:#} y no en su nodo preferido, {preferred}"
                 )
             }
-            Displacement::NotPromoted { best } => {
-                write!(f, "{resource} has no promoted instance, not even on {best}: {reason}")
-            }
+            Displacement::NotPromoted { best } => text!(
+                "{id} has no promoted instance, not even on {best}",
+                "{id} no está promovido en ningún nodo, ni siquiera en {best}"
+            ),
         }
+    }
+}
+
+/// One sentence, without the full stop and the remedy.
+impl fmt::Display for Displaced {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.summary(), self.reason)
     }
 }
 

@@ -228,18 +228,12 @@ fn reasons(overview: &Overview) -> Vec<String> {
     let Ok(snapshot) = snapshot::Snapshot::new(&Arc::new(overview.cib.clone()), &outside) else {
         return Vec::new();
     };
-    let next = |fix: Option<&status::Remedy>| fix.map(|fix| format!(". Next: {fix}")).unwrap_or_default();
-    // The fencing warning already covers this cause.
-    let causes = snapshot
-        .causes()
-        .into_iter()
-        .filter(|cause| cause.reason.kind != simulate::why::ReasonKind::NoFenceDevices);
-    let stopped = causes.map(|cause| format!("{cause}{}", next(cause.remedy())));
-    let displaced = snapshot
-        .warnings
-        .iter()
-        .filter(|warning| matches!(warning.kind, snapshot::WarningKind::Displaced(_)));
-    stopped.chain(displaced.map(|warning| format!("{warning}{}", next(warning.remedy.as_ref())))).collect()
+    let is_shown = |finding: &&snapshot::Finding| match finding.code {
+        // The fencing warning already covers this cause.
+        snapshot::Code::Stopped => finding.reason() != Some(&simulate::why::ReasonKind::NoFenceDevices),
+        code => code == snapshot::Code::Displaced,
+    };
+    snapshot.findings.iter().filter(is_shown).map(snapshot::Finding::line).collect()
 }
 
 fn deliver(shape: &Shape, text: &str) -> ExitCode {

@@ -13,7 +13,7 @@ use crate::components::{
 };
 use crate::language::say;
 use crate::phrases::{Tone, capitalized};
-use crate::translate::{Translate, outcome};
+use crate::translate::Translate;
 use crate::{Details, Filter, Language, View, Viewer};
 
 /// The most open incidents on the overview.
@@ -34,6 +34,11 @@ fn title(l: Language, incident: &Incident) -> String {
     } else {
         capitalized(&text)
     }
+}
+
+fn outcome(l: Language, incident: &Incident, now_ms: i64) -> String {
+    let brief = incident.brief(now_ms);
+    format!("{}; {}", brief.impact.text(l), brief.place.text(l))
 }
 
 fn state(l: Language, incident: &Incident) -> Markup {

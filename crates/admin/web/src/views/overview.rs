@@ -1,10 +1,9 @@
 //! The cluster at a glance.
 
 use maud::{Markup, html};
-use simulate::why::Reason;
 use snapshot::health::Level;
 use snapshot::health::Reason::{LastVote, LinkDown};
-use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot, State, Warning, Weight};
+use snapshot::{Code, Collection, Node, NodeKind, NodeState, Resource, Severity, Snapshot, State};
 use status::Remedy;
 
 use crate::advice::{fix, warning};
@@ -31,9 +30,10 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let l = viewer.language;
     let services = super::services(snapshot);
     let events: Vec<_> = snapshot.events.iter().take(EVENTS_MAX).collect();
-    let (serious, mut warnings): (Vec<&Warning>, Vec<_>) =
-        snapshot.warnings.iter().partition(|one| one.weight == Weight::Serious);
-    warnings.retain(|one| !snapshot.is_repeated(one));
+    let (serious, warnings): (Vec<_>, Vec<_>) = snapshot
+        .distinct_findings()
+        .filter(|it| it.is_warning)
+        .partition(|it| it.severity >= Severity::Serious);
     let (first, more) = warnings.split_at(warnings.len().min(WARNINGS_MAX));
     let is_detailed = services.len() <= DETAILED_MAX;
     html! {
@@ -144,25 +144,17 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
     }
 }
 
-fn names(ids: &[&str]) -> Markup {
+fn names(ids: &[impl AsRef<str>]) -> Markup {
     html! {
-        @for (at, id) in ids.iter().take(NAMES_MAX).enumerate() { @if at > 0 { ", " } (resource_link(id)) }
+        @for (at, id) in ids.iter().take(NAMES_MAX).enumerate() { @if at > 0 { ", " } (resource_link(id.as_ref())) }
         @if ids.len() > NAMES_MAX { " +" (ids.len() - NAMES_MAX) }
     }
-}
-
-/// Whether a serious warning, which stays at the top of the page, already gives this reason.
-fn is_stated_by_warning(snapshot: &Snapshot, reason: &Reason) -> bool {
-    let states = |warning: &Warning| {
-        warning.weight == Weight::Serious && warning.remedy.is_some() && warning.remedy == reason.remedy
-    };
-    snapshot.is_lack_of_quorum(reason) || snapshot.warnings.iter().any(states)
 }
 
 /// The resources that do not run. Each root cause is given once.
 fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let causes = snapshot.causes();
+    let causes: Vec<_> = snapshot.findings.iter().filter(|it| it.code == Code::Stopped).collect();
     let ids = |state| {
         services
             .iter()
@@ -194,13 +186,13 @@ fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &V
                     @for cause in &causes {
                         li {
                             div {
-                                (stopped()) " " (names(&cause.stopped))
-                                @if !is_stated_by_warning(snapshot, cause.reason) {
-                                    p { (l.say("Reason: ", "Motivo: ")) (cause.reason.kind.text(l)) "." }
+                                (stopped()) " " (names(&cause.resources[..cause.resources.len() - cause.dependents.len()]))
+                                @if let Some(reason) = cause.cause.as_ref().filter(|_| !cause.is_repeat) {
+                                    p { (l.say("Reason: ", "Motivo: ")) (reason.text(l)) "." }
                                 }
-                                @if !cause.following.is_empty() { p { (l.say("Stopped as a result: ", "Detenidos como consecuencia: ")) (names(&cause.following)) } }
+                                @if !cause.dependents.is_empty() { p { (l.say("Stopped as a result: ", "Detenidos como consecuencia: ")) (names(&cause.dependents)) } }
                             }
-                            @if let Some(next) = cause.remedy().filter(|_| !is_stated_by_warning(snapshot, cause.reason)) { (fix(viewer, view, next)) }
+                            @if let Some(next) = cause.remedy.as_ref().filter(|_| !cause.is_repeat) { (fix(viewer, view, next)) }
                         }
                     }
                     @if !unexplained.is_empty() { li { div { (stopped()) " " (names(&unexplained)) } } }

@@ -126,7 +126,7 @@ pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &V
                 section.panel {
                     h2 { (l.say("Silenced warnings", "Avisos silenciados")) }
                     ul.rows { @for key in &snapshot.silenced {
-                        li { span { (translate::topic(l, key.topic)) " " code { (key) } } (act(viewer, view, "unsilence", &[("warning", &key.to_string())])) }
+                        li { span { (translate::Translate::text(&key.code.about(), l)) " " code { (key) } } (act(viewer, view, "unsilence", &[("warning", &key.to_string())])) }
                     } }
                 }
             }

@@ -87,6 +87,9 @@ pub struct Outage {
     pub is_promotion: bool,
     /// This node could not see whether or for how long the resource was unavailable.
     pub is_unobserved: bool,
+    /// The time before it since the last passed monitor, in which the resource may have been down already.
+    #[serde(default)]
+    pub undetected_ms: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -187,7 +190,7 @@ impl Failover {
     /// The longest downtime of a resource, up to `now_ms`.
     #[must_use]
     pub fn downtime_ms(&self, now_ms: i64) -> u64 {
-        self.outages.iter().map(|outage| outage.downtime_ms(now_ms)).max().unwrap_or(0)
+        self.outages.iter().map(|outage| outage.observed_ms(now_ms)).max().unwrap_or(0)
     }
 
     /// Whether the log shows the recovery of all resources that became unavailable.
@@ -203,8 +206,14 @@ impl Outage {
         self.time.to_ms == OPEN
     }
 
+    /// The longest that it may have lasted, up to `now_ms`.
     #[must_use]
     pub fn downtime_ms(&self, now_ms: i64) -> u64 {
+        self.observed_ms(now_ms).saturating_add(self.undetected_ms)
+    }
+
+    #[must_use]
+    pub fn observed_ms(&self, now_ms: i64) -> u64 {
         self.time.within(Interval { from_ms: i64::MIN, to_ms: now_ms }).map_or(0, Interval::length_ms)
     }
 }

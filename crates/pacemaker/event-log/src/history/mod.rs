@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::incident::Incident;
+use crate::incident::{Bound, Incident};
 use crate::{Entry, Event};
 
 pub use failovers::{Cause, Failover, Outage, Phase, Step};
@@ -88,6 +88,8 @@ pub struct ResourceHistory {
     pub statuses: Vec<(Status, Interval)>,
     /// The times of its failed operations.
     pub failures_ms: Vec<i64>,
+    /// The ends of its uptimes that lie between the last passed monitor and a failed one.
+    pub undetected: Vec<Interval>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -107,17 +109,27 @@ pub struct Availability {
     pub down_ms: u64,
     pub disabled_ms: u64,
     pub unknown_ms: u64,
+    /// The part of the unknown time that lies between a passed monitor and a failed one.
+    pub undetected_ms: u64,
     pub outages: usize,
     pub longest_outage_ms: u64,
     pub failures: usize,
 }
 
 impl Availability {
+    /// The downtime, including the time for which a failure may have gone unnoticed.
+    #[must_use]
+    pub fn downtime(&self) -> base::Text {
+        let bound = if self.undetected_ms > 0 { Bound::AtMost } else { Bound::Exact };
+        bound.qualify(self.down_ms + self.undetected_ms)
+    }
+
     /// Uptime as a percentage of uptime and downtime, such as `99.982`. It is rounded down, so that only a resource without
     /// downtime gets `100`. `None` if there is neither.
     #[must_use]
     pub fn percent(&self) -> Option<String> {
-        let (up, down) = (u128::from(self.up_ms), u128::from(self.down_ms));
+        let up = u128::from(self.up_ms);
+        let down = u128::from(self.down_ms + self.undetected_ms);
         let thousandths = (up * 100_000).checked_div(up + down)?;
         Some(if down == 0 {
             "100".into()
@@ -244,6 +256,10 @@ impl ResourceHistory {
                 }
             }
         }
+        figures.undetected_ms =
+            self.undetected.iter().filter_map(|it| it.within(period)).map(Interval::length_ms).sum();
+        figures.up_ms = figures.up_ms.saturating_sub(figures.undetected_ms);
+
         let known_ms = figures.up_ms + figures.down_ms + figures.disabled_ms;
         Availability { unknown_ms: period.length_ms().saturating_sub(known_ms), ..figures }
     }

@@ -105,10 +105,23 @@ pub(super) fn replay<'a>(
             };
             replay.run(&inputs[first..end], *time, current);
         }
+        for (index, at_ms, _) in
+            inputs.iter().filter(|it| matches!(it.2, Input::Instance(_, Fact::Failed(_))))
+        {
+            history.undetected.extend(undetected(&history, &entries[*index].entry.event, *at_ms));
+        }
         resources.insert(id.to_string(), history);
     }
     changes.sort_by_key(|change| change.entry);
     (resources, changes)
+}
+
+/// The time since the last passed monitor, if this failure has ended an uptime.
+fn undetected(history: &ResourceHistory, failure: &Event, at_ms: i64) -> Option<Interval> {
+    let from_ms = at_ms.saturating_sub_unsigned(failure.since_last_monitor_ms()?);
+    let (_, uptime) =
+        history.statuses.iter().find(|(status, time)| *status == Status::Up && time.to_ms == at_ms)?;
+    uptime.within(Interval { from_ms, to_ms: at_ms })
 }
 
 /// Sorts the entries by resource.

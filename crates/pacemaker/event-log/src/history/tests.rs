@@ -37,6 +37,7 @@ pub(crate) fn log(text: &str) -> Vec<Entry> {
                 failure: operation.ends_with('!').then(|| "error".into()),
                 is_address: false,
                 active: None,
+                interval_ms: None,
             },
         };
         let (time, id) =
@@ -256,4 +257,15 @@ pub(crate) fn derived(entries: &[Entry], current: Option<&BTreeMap<String, Curre
 fn downtime_is_counted_on_both_sides_of_a_clock_that_is_set_back() {
     let text = "7200000 start a n1 0; 7201000 stop a n1 0; 7203000 start a n1 0; 50000 joined n2; 60000 stop a n1 0; 63000 start a n1 0";
     assert_eq!(history(text, &[("a", on(&[("n1", false)]))]).summary(ALL).resources[0].down_ms, 5_000);
+}
+
+#[test]
+fn the_time_since_the_last_passed_monitor_is_not_uptime() {
+    let failure = "json {'event':'operation','resource':'a','operation':'monitor','node':'n1','took_ms':0,'failure':'x','interval_ms':20000}";
+    let entries = log(&format!(
+        "0 start a n1 0; 50000 {failure}; 51000 start a n1 0; 56000 {failure}; 57000 start a n1 0"
+    ));
+    let figures = derived(&entries, None).summary(Interval { from_ms: 0, to_ms: 57_000 }).resources.remove(0);
+    assert_eq!([figures.up_ms, figures.down_ms, figures.unknown_ms], [30_000, 2_000, 25_000]);
+    assert_eq!(figures.downtime().english, "up to 27 s");
 }

@@ -2,6 +2,7 @@
 //!
 //! They are stored in a [`table`], which the commands, the web UI and the notifications only print.
 
+mod brief;
 pub mod legacy;
 mod report;
 pub mod table;
@@ -11,10 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+pub use brief::Brief;
 pub use timeline::locate;
 
 use crate::decision::Action;
-use crate::health::{Level, Origin, Problem, Reason};
+use crate::health::{Level, Problem, Reason};
 use crate::history::{Interval, OPEN, Outage};
 
 /// For how long after its end an incident is mentioned in the status.
@@ -59,12 +61,6 @@ pub struct Incident {
     pub waits: Vec<Wait>,
     /// The nodes that it has cost the cluster and that have not rejoined.
     pub absent_nodes: Vec<String>,
-    /// The nodes in standby or maintenance, while one of its services has no node to run on.
-    #[serde(default)]
-    pub withdrawn_nodes: Vec<String>,
-    /// Its unavailable services that the cluster may not recover, because they are not managed.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unmanaged: Vec<String>,
     /// The id of the first other incident that had an outage while this one was open. Once this one has outages of its own, only
     /// those of the same services count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -209,7 +205,7 @@ pub struct Failure {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bound {
     Exact,
-    /// It includes time in which the service may have been running elsewhere.
+    /// It includes time in which the service may have been working.
     AtMost,
     /// It omits time in which the service may have been down.
     AtLeast,
@@ -256,8 +252,6 @@ impl Incident {
             outages: Vec::new(),
             waits: Vec::new(),
             absent_nodes: Vec::new(),
-            withdrawn_nodes: Vec::new(),
-            unmanaged: Vec::new(),
             concurrent_outage: None,
             entries: Vec::new(),
         }
@@ -269,8 +263,6 @@ impl Incident {
         self.problems.clear();
         self.waits.clear();
         self.absent_nodes.clear();
-        self.withdrawn_nodes.clear();
-        self.unmanaged.clear();
         for period in self.unobserved.iter_mut().filter(|it| it.to_ms == OPEN) {
             period.to_ms = at_ms;
         }
@@ -318,37 +310,6 @@ impl Incident {
         troubled.chain(failed).chain(self.outages.iter().map(|it| it.resource.as_str())).collect()
     }
 
-    /// The problems that its title, its waits and its outages do not already describe.
-    pub fn further_problems(&self) -> impl Iterator<Item = &Problem> {
-        let is_in_trigger = match (&self.trigger, self.failures.last()) {
-            (Trigger::OperationFailed { operation, reason, .. }, Some(last)) => {
-                *operation == last.operation && *reason == last.reason
-            }
-            _ => false,
-        };
-        // A check remains the same problem when a warning becomes a failure, and when the address leaves its node.
-        let is_cause = |it: &Problem| {
-            self.cause.as_ref().is_some_and(|cause| {
-                let is_same_kind =
-                    cause.reason == it.reason || (cause.is_failed_check() && it.is_failed_check());
-                is_same_kind
-                    && *cause == Problem { level: cause.level, reason: cause.reason.clone(), ..it.clone() }
-            })
-        };
-
-        let is_news = move |problem: &&Problem| match problem.reason {
-            Reason::NotRunning | Reason::NoPrimary | Reason::Unconfirmed if problem.detail.is_some() => {
-                !is_in_trigger && problem.origin != Origin::Transition
-            }
-            Reason::NotRunning | Reason::NoPrimary => false,
-            Reason::Unconfirmed | Reason::NoQuorum | Reason::NodeUnclean | Reason::NodeOffline => {
-                self.waits.is_empty()
-            }
-            _ => !self.duplicates.contains(problem),
-        };
-        self.duplicates.iter().chain(self.problems.iter().filter(is_news)).filter(move |it| !is_cause(it))
-    }
-
     /// For how long this node cannot tell what was running, up to `now_ms`.
     #[must_use]
     pub fn unobserved_ms(&self, now_ms: i64) -> u64 {
@@ -362,17 +323,9 @@ impl Incident {
         self.downtimes_ms(now_ms).into_values().max().unwrap_or(0)
     }
 
-    /// The longest downtime of a resource that was seen to recover.
-    #[must_use]
-    pub fn recovery_ms(&self, now_ms: i64) -> u64 {
-        let totals_ms = self.downtimes_ms(now_ms);
-        let recovered = self.outages.iter().filter(|it| self.recovery(it).is_some());
-        recovered.filter_map(|it| totals_ms.get(it.resource.as_str())).copied().max().unwrap_or(0)
-    }
-
     fn downtimes_ms(&self, now_ms: i64) -> BTreeMap<&str, u64> {
         let mut totals_ms: BTreeMap<&str, u64> = BTreeMap::new();
-        for outage in &self.outages {
+        for outage in self.outages.iter().filter(|it| !it.is_unobserved) {
             let total_ms = totals_ms.entry(&outage.resource).or_default();
             *total_ms = total_ms.saturating_add(outage.downtime_ms(now_ms));
         }
@@ -395,28 +348,16 @@ impl Incident {
             self.problems.iter().filter(|it| it.reason == Reason::MayRunTwice).chain(&self.duplicates);
         let has_survived_loss = matches!(self.trigger, Trigger::NodeLost { .. })
             && splits.any(|it| it.resource.as_deref() == Some(resource));
-        if has_survived_loss || !self.unobserved.is_empty() { Bound::AtMost } else { Bound::Exact }
-    }
-
-    /// The bound of an outage that has ended in an observed recovery.
-    #[must_use]
-    pub fn recovery(&self, outage: &Outage) -> Option<Bound> {
-        let is_recovered = outage.to_node.is_some() && !outage.is_unobserved && !self.is_down_again(outage);
-        is_recovered.then(|| self.bound(&outage.resource))
-    }
-
-    /// Whether the service recovered from its outages here, but was out of service for another reason when the incident ended.
-    #[must_use]
-    pub fn is_down_again(&self, outage: &Outage) -> bool {
-        let mut own = self.outages.iter().filter(|it| it.resource == outage.resource);
-        self.state == State::Resolved
-            && self.places.get(&outage.resource).is_some_and(|it| it.nodes.is_empty())
-            && own.all(|it| it.to_node.is_some())
+        let was_undetected = own().any(|it| it.undetected_ms > 0);
+        if has_survived_loss || was_undetected || !self.unobserved.is_empty() {
+            Bound::AtMost
+        } else {
+            Bound::Exact
+        }
     }
 
     /// The lost nodes whose services were taken over without fencing.
-    #[must_use]
-    pub fn unfenced_nodes(&self) -> Vec<&str> {
+    fn unfenced_nodes(&self) -> Vec<&str> {
         if !self.is_open() || !self.fencing.is_empty() || !matches!(self.trigger, Trigger::NodeLost { .. }) {
             return Vec::new();
         }

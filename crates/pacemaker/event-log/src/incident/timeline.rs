@@ -50,6 +50,7 @@ fn select(incident: &Incident, entries: &[Entry], indexes: &mut Vec<usize>) {
             Event::Operation { resource, .. } | Event::Found { resource, .. } => {
                 is_during && (has_no_quorum || resources.contains(primitive_id(resource)))
             }
+            Event::Check { resource, .. } => is_during || resources.contains(resource.as_str()),
             Event::AgentOutput { .. } | Event::Notified(_) => false,
             other => is_during && !other.is_internal(),
         }

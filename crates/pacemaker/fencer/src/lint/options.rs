@@ -3,7 +3,7 @@
 use cib_model::nvset::{self, NvPair, SetKind};
 use xml::{Document, Element};
 
-use super::{Finding, Fix, LevelProblem, Problem, check_targets};
+use super::{Fix, Mistake, check_targets};
 use crate::device::HOST_CHECKS;
 use crate::parameters::{host_map, host_pairs, hosts, seconds, with_semicolons};
 use crate::topology::Topology;
@@ -22,7 +22,7 @@ pub fn new_findings(
     after: &Document,
     nodes: impl Fn(&Document) -> Vec<String>,
     agent: impl Fn(&str) -> Option<AgentMetadata>,
-) -> Vec<Finding> {
+) -> Vec<Mistake> {
     let old = findings(before, &nodes(before));
 
     // The DC enters a member of the ring again if a restored configuration lacks it.
@@ -39,7 +39,7 @@ pub fn new_findings(
 }
 
 /// All findings that do not need an agent's metadata.
-fn findings(cib: &Document, nodes: &[String]) -> Vec<Finding> {
+fn findings(cib: &Document, nodes: &[String]) -> Vec<Mistake> {
     let of_devices = devices(cib).flat_map(|device| of_device(device, nodes));
     check_targets(devices(cib)).into_iter().chain(of_devices).chain(of_levels(cib, nodes)).collect()
 }
@@ -57,8 +57,14 @@ pub(super) fn options(device: Element<'_>) -> impl Iterator<Item = (&str, &str)>
         .filter(|(_, value)| !value.is_empty())
 }
 
-fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<String> {
-    base::nearest(word, known).map(str::to_string)
+fn did_you_mean(near: Option<&str>) -> String {
+    near.map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default()
+}
+
+fn quoted(items: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    let mut all: Vec<String> = items.into_iter().map(|item| format!("'{}'", item.as_ref())).collect();
+    all.sort();
+    all.join(", ")
 }
 
 /// New option and action names that the device's agent does not know, and would reject during fencing.
@@ -66,7 +72,7 @@ fn unknown_agent_values(
     before: &Document,
     after: &Document,
     agent: impl Fn(&str) -> Option<AgentMetadata>,
-) -> Vec<Finding> {
+) -> Vec<Mistake> {
     fn words(device: Element<'_>) -> Vec<(&str, &str)> {
         let is_word = |name: &str| {
             name == "pcmk_host_argument" || name.starts_with("pcmk_") && name.ends_with("_action")
@@ -87,27 +93,24 @@ fn unknown_agent_values(
             if is_option && value.eq_ignore_ascii_case("none") || known.iter().any(|word| word == value) {
                 continue;
             }
-            let near = nearest(value, known.iter().map(String::as_str));
-            let [device, option, value, agent] = [id, name, value, kind].map(str::to_string);
-            let problem = match is_option {
-                true => Problem::UnknownAgentOption { device, option, value, agent, near },
-                false => Problem::UnknownAgentAction { device, option, value, agent, near },
-            };
-            found.push(Finding { problem, fix: Fix::Describe { agent: kind.into() } });
+            let hint = did_you_mean(base::nearest(value, known.iter().map(String::as_str)));
+            let expected = if is_option { "a parameter" } else { "an action" };
+            let problem = format!("{name} of '{id}' is '{value}', which is not {expected} of {kind}{hint}");
+            found.push(Mistake::new(problem, Fix::Describe { agent: kind.into() }));
         }
     }
     found
 }
 
 /// Finds levels that match no node or name no device. The intended node would be fenced by any device, or by none.
-fn of_levels(cib: &Document, nodes: &[String]) -> Vec<Finding> {
+fn of_levels(cib: &Document, nodes: &[String]) -> Vec<Mistake> {
     let topology = cib.root_element().path(&["configuration", "fencing-topology"]);
     let levels = topology.into_iter().flat_map(|all| all.children_named("fencing-level"));
     let ids: Vec<&str> = devices(cib).filter_map(|device| device.attr("id")).collect();
     levels.flat_map(|level| of_level(level, nodes, &ids)).collect()
 }
 
-fn of_level(level: Element<'_>, nodes: &[String], devices: &[&str]) -> Vec<Finding> {
+fn of_level(level: Element<'_>, nodes: &[String], devices: &[&str]) -> Vec<Mistake> {
     let index = level.attr("index").unwrap_or_default();
     let (whom, target) = match (level.attr("target"), level.attr("target-pattern")) {
         (Some(node), _) => (node, node.to_string()),
@@ -115,40 +118,38 @@ fn of_level(level: Element<'_>, nodes: &[String], devices: &[&str]) -> Vec<Findi
         // The attribute may be given to a node later.
         (None, None) => return Vec::new(),
     };
-    let finding = |problem| Finding {
-        problem: Problem::Level { index: index.into(), target: whom.into(), problem },
+    let finding = |problem: &str| Mistake {
+        problem: format!("Fencing level {index} for '{whom}' {problem}").into(),
         fix: Fix::RemoveLevel { index: index.into(), target: target.clone() },
     };
     let mut found = Vec::new();
     let mut own = Topology::default();
     let is_read = own.add(level).is_ok();
     if level.attr("target").is_none() && !is_read {
-        found.push(finding(LevelProblem::InvalidPattern));
+        found.push(finding("is ignored because its pattern is not a valid regular expression"));
     } else if is_read && !nodes.is_empty() && nodes.iter().all(|node| own.of(node, |_, _| false).is_none()) {
-        found.push(finding(LevelProblem::NoTarget { nodes: nodes.to_vec() }));
+        found.push(finding(&format!("matches none of the nodes {}", quoted(nodes))));
     }
     let named = level.attr("devices").unwrap_or_default().split(',').map(str::trim);
     let is_unknown = |name: &&str| !name.is_empty() && !devices.contains(name) && *name != crate::WATCHDOG;
     found.extend(named.filter(is_unknown).map(|name| {
-        finding(LevelProblem::UnknownDevice {
-            device: name.into(),
-            near: nearest(name, devices.iter().copied()),
-        })
+        let hint = did_you_mean(base::nearest(name, devices.iter().copied()));
+        finding(&format!("refers to '{name}', which is not a fence device{hint}, so it always fails"))
     }));
     found
 }
 
-fn of_device(device: Element<'_>, known: &[String]) -> Vec<Finding> {
+fn of_device(device: Element<'_>, known: &[String]) -> Vec<Mistake> {
     let id = device.attr("id").unwrap_or_default();
     let value = |wanted: &str| options(device).find(|(name, _)| *name == wanted).map(|(_, value)| value);
     let set = |option: &str, value: &str| Fix::set(id, option, value);
     let (map, bad) = value("pcmk_host_map").map(host_map).unwrap_or_default();
     let listed = value("pcmk_host_list").map(hosts).unwrap_or_default();
-    let mut found: Vec<Finding> = Vec::new();
+    let mut found: Vec<Mistake> = Vec::new();
     let right = value("pcmk_host_map").and_then(with_semicolons).unwrap_or("NODE:PORT;NODE:PORT".into());
     for mapping in bad {
-        let problem = Problem::MalformedMapping { device: id.into(), mapping: mapping.0 };
-        found.push(Finding { problem, fix: set("pcmk_host_map", &format!("\"{right}\"")) });
+        let problem = format!("pcmk_host_map of '{id}': '{}' is not NODE:PORT and is ignored", mapping.0);
+        found.push(Mistake::new(problem, set("pcmk_host_map", &format!("\"{right}\""))));
     }
     // One delay for each node, or one for all.
     let delays = value("pcmk_delay_base").unwrap_or_default().split([';', ' ', '\t']);
@@ -162,17 +163,19 @@ fn of_device(device: Element<'_>, known: &[String]) -> Vec<Finding> {
     }
     if let Some(check) = value("pcmk_host_check") {
         if !HOST_CHECKS.iter().any(|word| word.eq_ignore_ascii_case(check)) {
-            let problem = Problem::UnknownHostCheck {
-                device: id.into(),
-                value: check.into(),
-                near: nearest(check, HOST_CHECKS),
-            };
-            found.push(Finding { problem, fix: set("pcmk_host_check", "WORD") });
+            let problem = format!(
+                "pcmk_host_check of '{id}' is '{check}', which is not one of {}, so the device has no targets{}",
+                quoted(HOST_CHECKS),
+                did_you_mean(base::nearest(check, HOST_CHECKS))
+            );
+            found.push(Mistake::new(problem, set("pcmk_host_check", "WORD")));
         } else if check.eq_ignore_ascii_case("static-list")
             && value("pcmk_host_map").or(value("pcmk_host_list")).is_none()
         {
-            let problem = Problem::MissingHostList { device: id.into(), value: check.into() };
-            found.push(Finding { problem, fix: set("pcmk_host_list", &format!("\"{}\"", known.join(" "))) });
+            let problem = format!(
+                "pcmk_host_check of '{id}' is '{check}', but no host list is set, so the device has no targets"
+            );
+            found.push(Mistake::new(problem, set("pcmk_host_list", &format!("\"{}\"", known.join(" ")))));
         }
     }
     found.extend(named_twice(id, value("pcmk_host_map").unwrap_or_default()));
@@ -181,21 +184,16 @@ fn of_device(device: Element<'_>, known: &[String]) -> Vec<Finding> {
 }
 
 /// If a node is mapped twice, the last port counts. Usually one entry was meant for another node.
-fn named_twice(id: &str, map: &str) -> Vec<Finding> {
+fn named_twice(id: &str, map: &str) -> Vec<Mistake> {
     let mut seen: Vec<(String, String)> = Vec::new();
     let mut found = Vec::new();
     for (node, plug) in host_pairs(map).0 {
         let twin = seen.iter().find(|(known, other)| known.eq_ignore_ascii_case(&node) && *other != plug);
         if let Some((_, other)) = twin {
             let map = format!("\"NODE:{other};{node}:{plug}\"");
-            found.push(Finding {
-                problem: Problem::NodeMappedTwice {
-                    device: id.into(),
-                    node: node.clone(),
-                    ignored_port: other.clone(),
-                },
-                fix: Fix::set(id, "pcmk_host_map", &map),
-            });
+            let problem =
+                format!("pcmk_host_map of '{id}' contains '{node}' twice, so port {other} is ignored");
+            found.push(Mistake::new(problem, Fix::set(id, "pcmk_host_map", &map)));
         }
         seen.push((node, plug));
     }
@@ -203,7 +201,7 @@ fn named_twice(id: &str, map: &str) -> Vec<Finding> {
 }
 
 /// Names in an option that are not nodes, each with the probable correction.
-fn unknown_nodes(id: &str, option: &str, value: &str, names: &[String], known: &[String]) -> Vec<Finding> {
+fn unknown_nodes(id: &str, option: &str, value: &str, names: &[String], known: &[String]) -> Vec<Mistake> {
     let is_named = |node: &&String| names.iter().any(|name| name.eq_ignore_ascii_case(node));
     // A node that the option names already is not a candidate.
     let mut free: Vec<&String> = known.iter().filter(|node| !is_named(node)).collect();
@@ -217,16 +215,14 @@ fn unknown_nodes(id: &str, option: &str, value: &str, names: &[String], known: &
         })
         .collect();
     let (nodes, right) = match wrong.iter().all(|(_, meant)| meant.is_some()) {
-        true => (Vec::new(), format!("\"{}\"", renamed(option, value, &wrong))),
-        false => (known.to_vec(), "…".to_string()),
+        true => (String::new(), format!("\"{}\"", renamed(option, value, &wrong))),
+        false => (format!("; the nodes are {}", quoted(known)), "…".to_string()),
     };
     let finding = |(name, meant): &(&String, Option<&str>)| {
-        let [device, name] = [id, name].map(str::to_string);
-        let (near, nodes) = (meant.map(str::to_string), nodes.clone());
-        Finding {
-            problem: Problem::UnknownNode { device, option: option.into(), name, near, nodes },
-            fix: Fix::set(id, option, &right),
-        }
+        let hint = did_you_mean(*meant);
+        let problem =
+            format!("{option} of '{id}' contains '{name}', which is not a cluster node{hint}{nodes}");
+        Mistake::new(problem, Fix::set(id, option, &right))
     };
     wrong.iter().map(finding).collect()
 }
@@ -248,26 +244,22 @@ fn renamed(option: &str, value: &str, names: &[(&String, Option<&str>)]) -> Stri
 }
 
 /// Finds an invalid duration or number, for which the fencer would silently use the default.
-fn number(id: &str, name: &str, value: &str) -> Option<Finding> {
+fn number(id: &str, name: &str, value: &str) -> Option<Mistake> {
     let own = name.strip_prefix("pcmk_")?;
     let is_time = |text: &str| seconds(text).is_some();
-    let (is_valid, is_duration, example) = if own == "delay_base" {
+    let (is_valid, expected, example) = if own == "delay_base" {
         // One delay for all nodes, or one for each node.
         let mut parts = value.split([';', ' ', '\t']).filter(|part| !part.is_empty());
-        (parts.all(|part| is_time(part.split_once(':').map_or(part, |(_, time)| time))), true, "5s")
+        (parts.all(|part| is_time(part.split_once(':').map_or(part, |(_, time)| time))), "duration", "5s")
     } else if own == "delay_max" || own.ends_with("_timeout") {
-        (is_time(value), true, "60s")
+        (is_time(value), "duration", "60s")
     } else if own == "action_limit" || own.ends_with("_retries") {
-        (value.trim().parse::<i32>().is_ok(), false, "2")
+        (value.trim().parse::<i32>().is_ok(), "number", "2")
     } else {
         return None;
     };
-    let [device, option, value] = [id, name, value].map(str::to_string);
-    let problem = match is_duration {
-        true => Problem::InvalidDuration { device, option, value },
-        false => Problem::InvalidNumber { device, option, value },
-    };
-    (!is_valid).then(|| Finding { problem, fix: Fix::set(id, name, example) })
+    let problem = format!("{name} of '{id}' is '{value}', which is not a {expected} and is ignored");
+    (!is_valid).then(|| Mistake::new(problem, Fix::set(id, name, example)))
 }
 
 #[cfg(test)]

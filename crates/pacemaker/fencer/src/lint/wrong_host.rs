@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use base::{Text, text};
 use xml::Element;
 
 use super::options::options;
-use super::{Finding, Fix, Problem};
+use super::{Fix, Mistake};
 use crate::parameters::{Parameters, host_pairs, hosts, non_fencing_action};
 
 /// Agents that control the management controller of one host. They power off that host whichever node is the target.
@@ -74,9 +75,9 @@ impl<'a> Device<'a> {
 }
 
 /// Checks these fence devices, given as `<primitive>` elements.
-pub fn check_targets<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Finding> {
+pub fn check_targets<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Mistake> {
     let all: Vec<Device<'_>> = devices.filter_map(Device::read).collect();
-    let mut found: Vec<Finding> = all.iter().flat_map(own).collect();
+    let mut found: Vec<Mistake> = all.iter().flat_map(own).collect();
     for (place, device) in all.iter().enumerate() {
         let Some(host) = device.host() else { continue };
         let is_other = |other: &&Device<'_>| {
@@ -85,26 +86,35 @@ pub fn check_targets<'a>(devices: impl Iterator<Item = Element<'a>>) -> Vec<Find
         let earlier = all.iter().take(place).find(is_other);
         if let Some(other) = earlier.filter(|_| !device.nodes.is_empty()) {
             let address = host[0].unwrap_or_default();
-            found.push(Finding {
-                problem: Problem::SharedAddress {
-                    devices: [other.id.into(), device.id.into()],
-                    address: address.into(),
-                    targets: [other.nodes.clone(), device.nodes.clone()],
-                },
-                fix: Fix::set(device.id, "ip", "ADDRESS"),
-            });
+            let [first, second] = [other.id, device.id];
+            let [own, others] = [other, device].map(|it| it.nodes.join(", "));
+            let problem = text!(
+                "{first} and {second} have the same address {address} but target different nodes ({own} and {others})",
+                "{first} y {second} tienen la misma dirección {address} pero destinos distintos ({own} y {others})"
+            );
+            found.push(wrong_node(&problem, Fix::set(device.id, "ip", "ADDRESS")));
         }
     }
     found
 }
 
+fn wrong_node(problem: &Text, fix: Fix) -> Mistake {
+    Mistake::new(
+        text!("{problem}: the wrong node would be fenced", "{problem:#}: se apagaría el nodo equivocado"),
+        fix,
+    )
+}
+
 /// The findings that concern a single device.
-fn own(device: &Device<'_>) -> Vec<Finding> {
+fn own(device: &Device<'_>) -> Vec<Mistake> {
     let (id, mut found) = (device.id, Vec::new());
     for action in ["off", "reboot"] {
         if let Some(word) = non_fencing_action(&device.parameters, action) {
-            found.push(Finding {
-                problem: Problem::HarmlessAction { device: id.into(), action, value: word.to_string() },
+            found.push(Mistake {
+                problem: text!(
+                    "pcmk_{action}_action={word} of {id} does not fence the node, so {id} is not used",
+                    "pcmk_{action}_action={word} de {id} no apaga el nodo, así que {id} no se utiliza"
+                ),
                 fix: Fix::set(id, &format!("pcmk_{action}_action"), action),
             });
         }
@@ -117,14 +127,11 @@ fn own(device: &Device<'_>) -> Vec<Finding> {
                     format!("{name}:{}", if name == node { "PORT" } else { plug })
                 };
                 let map = device.map.iter().map(of).collect::<Vec<_>>().join(";");
-                found.push(Finding {
-                    problem: Problem::SharedPort {
-                        device: id.into(),
-                        port: plug.clone(),
-                        nodes: [other.into(), node.clone()],
-                    },
-                    fix: Fix::set(id, "pcmk_host_map", &format!("\"{map}\"")),
-                });
+                let problem = text!(
+                    "pcmk_host_map of {id} has the same port {plug} for {other} and {node}",
+                    "pcmk_host_map de {id} asigna el mismo puerto {plug} a {other} y a {node}"
+                );
+                found.push(wrong_node(&problem, Fix::set(id, "pcmk_host_map", &format!("\"{map}\""))));
             }
             _ => {}
         }
@@ -133,14 +140,15 @@ fn own(device: &Device<'_>) -> Vec<Finding> {
         && device.nodes.len() != 1
         && device.value(&["pcmk_host_check"]).is_none()
     {
-        found.push(Finding {
-            problem: Problem::SingleHostAgent {
-                device: id.into(),
-                address: address.into(),
-                targets: device.nodes.clone(),
-            },
-            fix: Fix::set(id, "pcmk_host_list", "NODE"),
-        });
+        let targets = match device.nodes.join(", ").as_str() {
+            "" => text!("has no host list, so it is assumed to fence every node", "todos los nodos"),
+            nodes => text!("targets {nodes}", "{nodes}"),
+        };
+        let problem = text!(
+            "{id} controls only the host at {address}, but {targets}",
+            "{id} solo controla el equipo con la dirección {address}, pero sus destinos son {targets:#}"
+        );
+        found.push(wrong_node(&problem, Fix::set(id, "pcmk_host_list", "NODE")));
     }
     found
 }

@@ -9,7 +9,7 @@ use event_log::incident::table::{Row, Subject};
 use event_log::incident::{Failure, FenceCause, Fencing, Incident, Trigger, Wait};
 use event_log::{DC_CLIENT, Entry, Event};
 
-use crate::{Health, Level, Origin, Problem, Reason};
+use crate::{Health, Level, Reason};
 
 /// For how long an event may explain an incident that opens later, and the most that are kept for that.
 const AGE_MAX_MS: i64 = 15_000;
@@ -371,16 +371,7 @@ pub(super) fn summarise(incident: &mut Incident, health: &Health) {
         }
     }
 
-    incident.withdrawn_nodes.clear();
-    let lacks_node = |it: &Problem| {
-        matches!(it.reason, Reason::NotRunning | Reason::NoPrimary) && it.origin == Origin::Fault
-    };
-    if incident.problems.iter().any(lacks_node) {
-        incident.withdrawn_nodes.extend(health.withdrawn_nodes.iter().take(LISTED_MAX).cloned());
-    }
-
-    let is_unmanaged = |id: &&str| health.primitives.get(*id).is_some_and(|it| it.is_unmanaged);
-    incident.unmanaged = incident.unavailable().filter(is_unmanaged).map(String::from).collect();
+    incident.decisions.retain(|action| !health.helpers.contains(&action.subject));
 
     let own = incident.services();
     let all = || health.primitives.iter().filter(|(_, it)| it.is_service);

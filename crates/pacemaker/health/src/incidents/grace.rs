@@ -19,6 +19,8 @@ const MOVE_MS: i64 = 30_000;
 /// How long the first start of a service may take, and how long a node may stay away after a clean shutdown.
 const ABSENCE_MS: i64 = 600_000;
 const PLANNED_WORK_MS: i64 = PLANNED_WORK_S * 1_000;
+/// During a drain, an operation in progress is bounded by its own timeout, which opens an incident as a failure.
+const UNTIL_TIMEOUT_MS: i64 = i64::MAX;
 
 /// A problem that the health has had since `since_ms`, and that opens an incident after `grace_ms`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,8 +37,25 @@ impl Timer {
     }
 }
 
+/// Tells whether the operations in progress drain a node, or bring services back to it.
+#[derive(Debug, Default)]
+pub(super) struct Drain {
+    pub last_seen_ms: Option<i64>,
+}
+
+impl Drain {
+    pub fn is_at_work(&mut self, health: &Health, now_ms: i64) -> bool {
+        let is_recent = self.last_seen_ms.is_some_and(|ms| now_ms.saturating_sub(ms) < MOVE_MS);
+        let goes_on = !health.withdrawn_nodes.is_empty() || (is_recent && health.is_busy);
+        if goes_on {
+            self.last_seen_ms = Some(now_ms);
+        }
+        goes_on && health.is_busy
+    }
+}
+
 /// A problem of the present health.
-pub(super) struct Finding<'a> {
+pub(super) struct Judged<'a> {
     pub problem: &'a Problem,
     pub claim: Claim,
     pub since_ms: i64,
@@ -57,12 +76,13 @@ pub(super) fn is_excused(health: &Health, subject: &Subject) -> bool {
 }
 
 /// Updates the timers, and judges each problem.
-pub(super) fn findings<'a>(
+pub(super) fn judge<'a>(
     health: &'a Health,
     outages: &Outages,
     timers: &mut Vec<Timer>,
+    is_draining: bool,
     now_ms: i64,
-) -> Vec<Finding<'a>> {
+) -> Vec<Judged<'a>> {
     let before: BTreeMap<_, _> = timers.drain(..).map(|it| ((it.claim, it.grace_ms), it.since_ms)).collect();
     let lacks_node = health.problems.iter().chain(&health.accepted).any(Problem::is_missing_node);
     let mut running = BTreeSet::new();
@@ -81,7 +101,7 @@ pub(super) fn findings<'a>(
         if problem.reason == Reason::Unmonitored {
             claim.severity = Severity::Warning;
         }
-        let grace_ms = grace_ms(health, outages, problem, &claim);
+        let grace_ms = grace_ms(health, outages, problem, &claim, is_draining);
         let key = (claim.clone(), grace_ms);
         let since_ms = before.get(&key).copied().unwrap_or(now_ms);
         if running.insert(key) {
@@ -92,18 +112,22 @@ pub(super) fn findings<'a>(
         let is_planned = grace_ms == PLANNED_WORK_MS;
         let is_fault = problem.origin == Origin::Fault && !is_planned;
         let counts = is_due || !is_planned || problem.origin == Origin::Fault;
-        found.push(Finding { problem, claim, since_ms, is_due, is_fault, counts });
+        found.push(Judged { problem, claim, since_ms, is_due, is_fault, counts });
     }
     found
 }
 
-fn grace_ms(health: &Health, outages: &Outages, problem: &Problem, claim: &Claim) -> i64 {
+fn grace_ms(health: &Health, outages: &Outages, problem: &Problem, claim: &Claim, is_draining: bool) -> i64 {
     let was_running = || problem.resource.as_ref().is_some_and(|id| outages.of(id).next().is_some());
     match (problem.origin, &problem.reason) {
         (_, Reason::NodeUnclean) => FAULT_MS,
         _ if is_excused(health, &claim.subject) => PLANNED_WORK_MS,
         (Origin::Fault, Reason::CheckFailed { .. }) if problem.level == Level::Down && was_running() => 0,
         (Origin::Fault, Reason::NoFailover | Reason::LastVote | Reason::Unfenceable) => REDUNDANCY_MS,
+        // An agent may name the next primary only once the former one has been demoted, so the origin does not matter.
+        (_, Reason::NotRunning | Reason::NoPrimary) if is_draining && problem.node.is_none() => {
+            UNTIL_TIMEOUT_MS
+        }
         (Origin::Fault, _) => FAULT_MS,
         (Origin::Transition, _) if was_running() => MOVE_MS,
         (Origin::Transition, _) | (_, Reason::NodeOffline | Reason::Unconfirmed) => ABSENCE_MS,

@@ -14,7 +14,7 @@ use event_log::incident::{Failure, Severity, State, Trigger};
 use event_log::{Entry, Event};
 
 use super::details::{self, Details};
-use super::grace::{self, Finding, Timer};
+use super::grace::{self, Drain, Judged, Timer};
 use super::outages::{Checkpoint, Outages};
 use super::quorum;
 use crate::{Health, Level, Origin, Problem, Reason};
@@ -47,6 +47,7 @@ pub(super) struct Step<'a> {
 pub(super) struct Keeper {
     outages: Outages,
     details: Details,
+    drain: Drain,
     /// Since when the claims of each row have had no problem.
     quiet_since_ms: BTreeMap<(String, Claim), i64>,
     /// The row that has just been opened, and when.
@@ -72,6 +73,7 @@ impl Keeper {
     pub fn shift(&mut self, by_ms: i64) {
         self.outages.shift(by_ms);
         self.details.shift(by_ms);
+        self.drain.last_seen_ms = self.drain.last_seen_ms.map(|ms| ms.saturating_add(by_ms));
         self.quorum_lost_ms = self.quorum_lost_ms.map(|ms| ms.saturating_add(by_ms));
         for time in self.quiet_since_ms.values_mut().chain(self.newest.as_mut().map(|(_, at_ms)| at_ms)) {
             *time = time.saturating_add(by_ms);
@@ -96,7 +98,8 @@ impl Keeper {
             self.quorum_lost_ms.get_or_insert_with(|| quorum::last_contact_ms(&step.events, now_ms));
         }
 
-        let findings = grace::findings(health, &self.outages, step.timers, now_ms);
+        let is_draining = self.drain.is_at_work(health, now_ms);
+        let findings = grace::judge(health, &self.outages, step.timers, is_draining, now_ms);
         let events = std::mem::take(&mut step.events);
         self.claim_interruption(rows, &mut step);
         let mut opener = self.claim_failures(rows, &events, &mut step);
@@ -180,6 +183,7 @@ impl Keeper {
                 time: Interval { from_ms: step.now_ms, to_ms: step.now_ms },
                 is_promotion: service.is_promotable,
                 is_unobserved: true,
+                undetected_ms: 0,
             });
         }
     }
@@ -269,7 +273,7 @@ impl Keeper {
         actions.map(|it| it.subject.as_str()).filter(is_hit).map(outage_claim).collect()
     }
 
-    fn claim_findings(&mut self, rows: &mut Vec<Row>, findings: &[Finding<'_>], step: &mut Step<'_>) {
+    fn claim_findings(&mut self, rows: &mut Vec<Row>, findings: &[Judged<'_>], step: &mut Step<'_>) {
         for finding in findings.iter().filter(|it| it.is_due) {
             if !self.join(rows, &finding.claim, step.health) && !step.is_booting {
                 self.open(rows, finding.claim.clone(), Some(finding.problem), finding.since_ms, step);
@@ -454,7 +458,7 @@ impl Keeper {
         &self,
         row: &mut Row,
         health: &Health,
-        findings: &[Finding<'_>],
+        findings: &[Judged<'_>],
         claimed: &BTreeSet<Claim>,
     ) {
         let is_repaired = !findings.iter().any(|it| it.counts && row.claims.contains(&it.claim));
@@ -477,13 +481,15 @@ impl Keeper {
                 Some(last) if last.is_ongoing() => {
                     if last.from_node == outage.from_node {
                         last.time.from_ms = last.time.from_ms.min(outage.time.from_ms);
+                        last.undetected_ms = outage.undetected_ms;
                     }
                     last.time.to_ms = outage.time.to_ms.max(last.time.from_ms);
                     last.to_node.clone_from(&outage.to_node);
                     last.is_unobserved = outage.is_unobserved;
                 }
                 Some(last) if is_own && is_full => {
-                    let from_ms = outage.time.from_ms.saturating_sub_unsigned(last.time.length_ms());
+                    let from_ms =
+                        outage.time.from_ms.saturating_sub_unsigned(last.downtime_ms(last.time.to_ms));
                     *last = outage.clone();
                     last.time.from_ms = from_ms;
                 }
@@ -528,7 +534,7 @@ impl Keeper {
     fn review(
         &mut self,
         row: &mut Row,
-        findings: &[Finding<'_>],
+        findings: &[Judged<'_>],
         health: &Health,
         claimed: &BTreeSet<Claim>,
         now_ms: i64,

@@ -10,10 +10,11 @@ mod grace;
 mod keeper;
 mod outages;
 mod quorum;
+mod silences;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use event_log::health::Report;
 use event_log::history::Interval;
@@ -25,7 +26,9 @@ use grace::Timer;
 use keeper::{Keeper, Step};
 use outages::{Checkpoint, Outages};
 use serde::{Deserialize, Serialize};
+use silences::Silences;
 
+use crate::keys::Key;
 use crate::{Facts, Health, Origin};
 
 /// Where the daemon publishes its [`Facts`], the current part of its table, and the whole table.
@@ -101,6 +104,8 @@ pub enum Output {
     Deliver(Box<Due>),
     /// Add it to the event logs of all nodes.
     Announce(Box<Entry>),
+    /// Remove this silence from the CIB.
+    Unsilence(Key),
 }
 
 /// Who keeps a table, and which of them changes it.
@@ -159,6 +164,7 @@ pub struct Incidents {
     checkpoint: Option<Checkpoint>,
     report: Option<Report>,
     keeper: Keeper,
+    silences: Silences,
     /// The last assessment, until an event outdates it.
     health: Option<Health>,
     events: VecDeque<Entry>,
@@ -188,6 +194,7 @@ impl Incidents {
             checkpoint: None,
             report: None,
             keeper: Keeper::default(),
+            silences: Silences::default(),
             health: None,
             events: VecDeque::new(),
             recipients: Vec::new(),
@@ -381,7 +388,12 @@ impl Incidents {
     }
 
     /// Takes the incidents of an earlier release, which are all that it has made of the events so far.
-    pub fn handle_converted(&mut self, rows: Vec<Row>) {
+    pub fn handle_converted(&mut self, rows: Vec<Row>, attempts: BTreeMap<String, (i64, Attempt)>) {
+        for (target, attempt) in attempts {
+            self.has_changed |= !self.table.attempts.contains_key(&target);
+            self.table.attempts.entry(target).or_insert(attempt);
+        }
+
         let oldest = rows.len().saturating_sub(event_log::incident::table::ROWS_MAX);
         for mut row in rows.into_iter().skip(oldest) {
             row.incident.entries.clear();
@@ -445,6 +457,7 @@ impl Incidents {
             self.keep();
         } else if self.roles.keeper(now.monotonic_ms).is_some() {
             self.keeper.retire();
+            self.silences = Silences::default();
             self.report = None;
             self.was_interrupted = false;
             self.booted_ms = 0;
@@ -529,6 +542,8 @@ impl Incidents {
         if let Some(health) = self.health.take() {
             self.step(&health);
             self.log_faults(&health);
+            let ended = self.silences.ended(&health, self.now.monotonic_ms);
+            self.outputs.extend(ended.into_iter().map(Output::Unsilence));
             self.facts.forget_recovered(&health);
             self.health = Some(health);
 

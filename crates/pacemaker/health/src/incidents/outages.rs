@@ -36,7 +36,7 @@ enum Evidence {
 struct Service {
     /// The nodes that serve its clients.
     nodes: Vec<String>,
-    /// The end of its last outage.
+    /// Its first start, or the end of its last outage.
     up_since_ms: i64,
     outage: Option<Outage>,
     evidence: Evidence,
@@ -226,6 +226,7 @@ impl Outages {
                     ("monitor" | "asyncmon" | "start" | "promote", Some(_)) => {
                         self.leave(health, id, node, at_ms);
                         self.interrupt_addresses(health, id, node, at_ms);
+                        self.note_undetected(health, id, entry);
                     }
                     (done, None) if done == last_step || done == "migrate_from" => {
                         self.arrive(health, id, node, at_ms);
@@ -256,6 +257,22 @@ impl Outages {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// The outages that begin with a failed monitor may have begun at any time since the previous one.
+    fn note_undetected(&mut self, health: &Health, failed: &str, entry: &Entry) {
+        let Some(limit_ms) = entry.event.since_last_monitor_ms() else { return };
+        if self.failed_unmonitored.iter().any(|(id, _)| id == failed) {
+            return;
+        }
+
+        for id in health.relations.addresses_of(failed).map(String::as_str).chain([failed]) {
+            if let Some(Service { outage: Some(outage), up_since_ms, .. }) = self.services.get_mut(id)
+                && outage.time.from_ms == entry.at_ms
+            {
+                outage.undetected_ms = limit_ms.min(entry.at_ms.abs_diff(*up_since_ms));
+            }
         }
     }
 
@@ -324,6 +341,7 @@ impl Outages {
         };
         // A new keeper cannot tell from one start where else the service runs. A failure or the health will say so.
         if service.nodes.is_empty() && service.outage.is_none() {
+            service.up_since_ms = at_ms;
             return;
         }
 
@@ -343,6 +361,7 @@ impl Outages {
             time: Interval { from_ms: at_ms.max(service.up_since_ms), to_ms: OPEN },
             is_promotion: is_promotable(health, id),
             is_unobserved: false,
+            undetected_ms: 0,
         });
 
         // The services of a guest node end with their virtual machine, without a stop of their own.
@@ -356,6 +375,7 @@ impl Outages {
         let Some(service) = self.services.get_mut(id) else { return };
         if let Some(outage) = service.outage.as_mut().filter(|it| it.from_node == node) {
             outage.time.from_ms = outage.time.from_ms.min(at_ms.max(service.up_since_ms));
+            outage.undetected_ms = 0;
         }
     }
 

@@ -1,5 +1,6 @@
 //! Watches what only this node can see: its disks and its links to the other nodes.
 
+use std::collections::BTreeMap;
 use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use event_log::{Entry, Event};
 use health::{Level, Problem, Reason, Votes};
 
 use crate::events::announcements::{Announcer, now_ms};
+use crate::events::packet_loss::{Heartbeats, PacketLoss};
 
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Where the daemons keep the configuration, their logs and their state.
@@ -23,6 +25,8 @@ impl HostWatch {
         let (joins, waiting) = sync_channel(1);
         std::thread::spawn(move || {
             let mut announced = None;
+            let mut losses = BTreeMap::new();
+            let mut links = Vec::new();
             let mut has_had_faults = false;
             loop {
                 let has_new_peer = match waiting.recv_timeout(INTERVAL) {
@@ -35,9 +39,10 @@ impl HostWatch {
                     std::thread::sleep(INTERVAL);
                 }
 
-                let reasons = full_disk().into_iter().chain(failed_links().unwrap_or_default());
-                let faults: Vec<_> =
-                    reasons.map(|reason| Problem::new(Level::Degraded, reason).on(&node)).collect();
+                // While Corosync does not answer, the links are as they were last seen.
+                links = failed_links(&mut losses).unwrap_or(links);
+                let disk = full_disk().map(|reason| Problem::new(Level::Degraded, reason));
+                let faults: Vec<_> = disk.into_iter().chain(links.clone()).map(|it| it.on(&node)).collect();
                 has_had_faults |= !faults.is_empty();
                 if announced.as_ref() != Some(&faults) || (has_new_peer && has_had_faults) {
                     announced = Some(faults.clone());
@@ -66,29 +71,46 @@ fn full_disk() -> Option<Reason> {
     DIRECTORIES.into_iter().find(is_full).map(|path| Reason::DiskFull { path: path.into() })
 }
 
-/// The links that are down to nodes which another link still reaches.
-fn failed_links() -> Option<Vec<Reason>> {
+/// The links that lose packets, and those that are down to nodes which another link still reaches.
+fn failed_links(losses: &mut BTreeMap<(base::NodeId, u8), PacketLoss>) -> Option<Vec<Problem>> {
     let conf = conf()?;
-    if conf.nodes().all(|node| node.addresses().count() < 2) {
-        return None;
-    }
-
+    let mut statistics = corosync_client::Cmap::open_map(corosync_client::Map::Statistics).ok()?;
     let mut corosync = corosync_client::Cfg::open().ok()?;
     let own = corosync.local_node().ok()?;
     let mut failed = Vec::new();
     for node in conf.nodes() {
         let Some(id) = node.id().and_then(|id| id.parse().ok()).filter(|id| *id != own) else { continue };
         let Ok(status) = corosync.node_status(id) else { continue };
-        if status.links.iter().any(|link| link.connected) {
-            for link in status.links.iter().filter(|link| link.enabled && !link.connected) {
-                failed.push(Reason::LinkDown {
-                    link: link.link,
-                    peer: node.name().unwrap_or(&link.destination).into(),
-                });
+        let is_reached = status.links.iter().any(|link| link.connected);
+
+        for link in status.links.iter().filter(|link| link.enabled) {
+            let peer = node.name().unwrap_or(&link.destination).into();
+            let problem = Problem::new(Level::Degraded, Reason::LinkDown { link: link.link, peer });
+            if !link.connected {
+                losses.remove(&(id, link.link));
+                failed.extend(is_reached.then_some(problem));
+                continue;
+            }
+
+            // Only knet has heartbeats.
+            let mut count = |name: &str| {
+                statistics.find(&format!("stats.knet.node{id}.link{}.{name}", link.link)).ok()??.as_u64()
+            };
+            if let Some((sent, answered)) = count("tx_ping_packets").zip(count("rx_pong_packets"))
+                && let Some(percent) =
+                    losses.entry((id, link.link)).or_default().sample(Heartbeats { sent, answered })
+            {
+                let detail = Some(format!("{percent}% of the heartbeats got no answer"));
+                failed.push(Problem { detail, ..problem });
             }
         }
     }
     Some(failed)
+}
+
+/// The names in corosync.conf, by node id.
+pub fn configured_nodes() -> Option<BTreeMap<String, String>> {
+    Some(conf()?.nodes().filter_map(|node| Some((node.id()?.into(), node.label()?.into()))).collect())
 }
 
 fn conf() -> Option<Section> {

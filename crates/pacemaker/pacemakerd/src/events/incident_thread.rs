@@ -196,7 +196,7 @@ impl Worker {
         for entry in &mut entries {
             mask.apply_to(entry);
         }
-        self.incidents.handle_converted(legacy::convert(&entries, true));
+        self.incidents.handle_converted(legacy::convert(&entries, true), legacy::attempts(&entries));
     }
 
     fn note(&mut self, now: Now, entry: Entry) {
@@ -221,6 +221,9 @@ impl Worker {
         if now.monotonic_ms >= self.votes_ms {
             self.votes_ms = now.monotonic_ms + VOTES_INTERVAL_MS;
             self.incidents.facts_mut().votes = host::votes();
+            if let Some(nodes) = host::configured_nodes() {
+                self.incidents.facts_mut().configured_nodes = nodes;
+            }
         }
         if self.assessed.as_ref() != Some(self.incidents.facts()) {
             self.assessed = Some(self.incidents.facts().clone());
@@ -252,6 +255,7 @@ impl Worker {
                 }
                 Output::Announce(entry) => self.announcer.announce(*entry),
                 Output::Deliver(due) => self.deliver(*due),
+                Output::Unsilence(key) => notifier::unsilence(key.to_string(), self.log.clone()),
             }
         }
     }
@@ -286,9 +290,20 @@ fn health_of(cib: Document, fencing: &Document, members: &[String], facts: &mut 
     facts.unrepaired_fencing =
         status::protection::unrepaired(&schedule.state, &history).map(|text| mask.apply(&text));
 
-    let mut health = Health::of(&schedule, facts);
-    for detail in health.problems.iter_mut().filter_map(|problem| problem.detail.as_mut()) {
-        *detail = mask.apply(detail);
+    // Incidents take their causes and remedies from the same findings as every display.
+    let mut outside =
+        snapshot::Outside { now_s: settings.now_s, zone, fencing: history, ..Default::default() };
+    outside.published.facts = facts.clone();
+    if !schedule.state.config.options.has_quorum {
+        outside.votes = snapshot::live::votes();
+    }
+
+    let mut health = snapshot::Snapshot::of_schedule(&schedule, &outside).health;
+    for problem in &mut health.problems {
+        for text in [&mut problem.detail, &mut problem.explanation, &mut problem.remedy].into_iter().flatten()
+        {
+            *text = mask.apply(text);
+        }
     }
     Some(health)
 }

@@ -9,3 +9,4 @@ pub mod host;
 mod incident_files;
 mod incident_thread;
 pub mod notifier;
+mod packet_loss;

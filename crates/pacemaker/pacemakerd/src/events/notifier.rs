@@ -40,16 +40,28 @@ impl Notifier {
 }
 
 /// Tests and real messages come from processes with the same environment.
-fn notify(action: &str) -> Command {
+fn relevo(words: &[&str]) -> Command {
     let mut command = Command::new(runner::process::OWN_PROGRAM);
-    command.arg0("relevo").args(["notify", action]);
+    command.arg0("relevo").args(words);
     sys::child::reset_signals(&mut command);
     command
 }
 
+/// Lets the alerts with this key through again. If that fails, the keeper asks again.
+pub fn unsilence(key: String, log: Log) {
+    let _ =
+        std::thread::Builder::new().spawn(move || match relevo(&["warnings", "unsilence", &key]).output() {
+            Ok(output) if output.status.success() => {
+                log.notice(LOG_NAME, &format!("Ended the silence of {key}"))
+            }
+            Ok(output) => log.warning(LOG_NAME, String::from_utf8_lossy(&output.stderr).trim()),
+            Err(error) => log.warning(LOG_NAME, &format!("Cannot end the silence of {key}: {error}")),
+        });
+}
+
 fn send_tests(requests: &Receiver<String>, log: &Log) {
     for request in requests {
-        let error = match notify("deliver-test").arg(request).output() {
+        let error = match relevo(&["notify", "deliver-test"]).arg(request).output() {
             Ok(output) if output.status.success() => continue,
             Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
             Err(error) => error.to_string(),
@@ -74,8 +86,11 @@ pub fn deliver(due: &Due, log: &Log) -> Attempt {
 
 fn run(due: &Due) -> io::Result<Attempt> {
     let request = serde_json::to_vec(due)?;
-    let mut child =
-        notify("deliver").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    let mut child = relevo(&["notify", "deliver"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()?;
     if let Some(mut input) = child.stdin.take() {
         // If the process has ended already, its exit status says why.
         let _ = input.write_all(&request);

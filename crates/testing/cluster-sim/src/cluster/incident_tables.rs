@@ -123,6 +123,8 @@ impl Cluster {
                         logs.updates.entry(peer.id).or_default().push((id, (*update).clone()));
                     }
                 }
+                // No simulated administrator silences a node.
+                Output::Unsilence(_) => {}
                 Output::Announce(entry) => {
                     for peer in peers() {
                         logs.entries.entry(peer.id).or_default().push((*entry).clone());

@@ -62,6 +62,7 @@ fn node_of(event: &Event) -> Option<&str> {
         | Event::Lost { node, .. }
         | Event::Found { node, .. }
         | Event::Attribute { node, .. }
+        | Event::Check { node, .. }
         | Event::FencingRequested { node, .. }
         | Event::AgentOutput { node, .. }
         | Event::Fenced { node, .. }

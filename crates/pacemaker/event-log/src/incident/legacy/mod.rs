@@ -53,6 +53,18 @@ pub fn convert(entries: &[Entry], is_running: bool) -> Vec<Row> {
     rows
 }
 
+/// The latest attempt to notify each target, with its time.
+#[must_use]
+pub fn attempts(entries: &[Entry]) -> BTreeMap<String, (i64, Attempt)> {
+    let mut latest = BTreeMap::new();
+    for entry in entries {
+        if let Event::Notified(attempt) = &entry.event {
+            latest.insert(attempt.target.clone(), (entry.at_ms, attempt.clone()));
+        }
+    }
+    latest
+}
+
 fn claims(incident: &Incident) -> Vec<Claim> {
     let mut claims: Vec<Claim> = incident.problems.iter().map(Claim::of).collect();
     for outage in incident.outages.iter().filter(|it| it.to_node.is_none()) {

@@ -23,19 +23,13 @@ fn a_failed_stop_its_fencing_and_the_recovery_are_one_incident_in_any_order_of_a
         [[failure, DECISION, REQUEST], [DECISION, failure, REQUEST], [DECISION, REQUEST, failure]]
     {
         let begun = format!("0 start db n1 0; 1000 {first}; 1000 {second}; 1000 {third}; 30000 lost n1 3000");
-        assert_eq!(
-            headlines(&begun),
-            ["open stop of db failed on n1: error; waiting for the fencing of n1; db is unavailable"]
-        );
-        assert_eq!(find(&log(&begun), true)[0].next_steps(), ["relevo why db"]);
+        assert_eq!(headlines(&begun), ["open db is down: stop of db failed on n1: error"]);
+        assert_eq!(find(&log(&begun), true)[0].brief(0).next.unwrap(), "relevo why db");
         let entries = log(&format!(
             "{begun}; 40000 fenced n1; 40100 stop app n2 0; 40200 stop other n2 0; 41000 start db n2 0; 42000 start app n2 0"
         ));
         let [incident] = &find(&entries, true)[..] else { panic!("{entries:?}") };
-        assert_eq!(
-            incident.outcome(50_000),
-            "n1 was fenced; app, db were recovered within 40 s; n1 has not rejoined"
-        );
+        assert_eq!(incident.brief(50_000).impact.english, "app, db were down for up to 40 s");
         assert_eq!(incident.fencing[0].cause, FenceCause::Scheduler { reason: "db failed there".into() });
         let report = incident.report(&entries, 50_000, &|ms| ms.to_string());
         assert!(report.contains("30000 n1 was lost after its fencing had been requested"), "{report}");
@@ -50,8 +44,8 @@ fn simultaneous_failures_of_unrelated_resources_are_separate() {
             "0 quorum yes; 1000 monitor! a n1 0; 1001 monitor! b n2 0; 1100 stop a n1 0; 1100 stop b n2 0; 2000 start a n1 0"
         ),
         [
-            "resolved monitor of a failed on n1: error; a was recovered within 1.00 s",
-            "open monitor of b failed on n2: error; b is unavailable"
+            "resolved a was down for 1.00 s: monitor of a failed on n1: error",
+            "open b is down: monitor of b failed on n2: error"
         ]
     );
 }
@@ -60,7 +54,7 @@ fn simultaneous_failures_of_unrelated_resources_are_separate() {
 fn a_failed_clone_instance_is_no_outage_although_the_log_never_saw_the_others() {
     let text = "0 quorum yes; 1000 json {'event':'operation','resource':'c','operation':'monitor','node':'n1','took_ms':0,\
         'failure':'x','active':{'nodes':['n1','n2']}}; 2000 stop c n1 0";
-    assert_eq!(headlines(text), ["resolved monitor of c failed on n1: x; no downtime was observed"]);
+    assert_eq!(headlines(text), ["resolved no downtime was observed: monitor of c failed on n1: x"]);
 }
 
 #[test]
@@ -82,14 +76,12 @@ fn a_minority_claims_no_downtime_and_a_planned_loss_of_quorum_is_no_incident() {
         let text = format!("0 quorum yes; {cut}");
         assert_eq!(
             headlines(&text),
-            ["open this partition lost contact with n2, n3 and lost quorum; waiting for quorum"]
+            ["open services may be down: this partition lost contact with n2, n3 and lost quorum"]
         );
         assert_eq!(find(&log(&text), true)[0].id, "r");
         assert_eq!(
             headlines(&format!("{text}; +3000 fenced n1; 9000 started n1")),
-            [
-                "unobserved node n1 was lost; n1 was fenced; this node was down or cut off, and did not observe the outcome"
-            ]
+            ["unobserved the downtime is unknown: node n1 was lost"]
         );
     }
     assert_eq!(headlines("0 quorum yes; 1000 left n2; 1500 quorum no"), [""; 0]);
@@ -221,5 +213,6 @@ fn an_open_incident_keeps_its_id_and_what_was_sent() {
     let sent = "13000 json {'event':'notified','incident':'i','target':'t','open':true,'failure':null}";
     let [row] = &convert(&log(&format!("{OPENED}; {sent}")), true)[..] else { panic!() };
     assert_eq!((&*row.incident.id, row.deliveries["t"].sent), ("i", Some(Severity::Critical)));
+    assert_eq!(attempts(&log(sent))["t"].0, 13_000);
     assert!(row.has(&Subject::Resource("a".into())));
 }

@@ -47,7 +47,7 @@ fn a_failed_probe_is_an_incident_only_if_it_interrupts_the_service() {
     dc.note(operation("a", "stop", "n1", None));
     assert_eq!(dc.run(&pair(["", ""]), 12), [Critical]);
     assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
-    assert_eq!(dc.last_news(), "a runs on n1 after 12 s of downtime; cause: probe of a failed on n2: no SAN");
+    assert_eq!(dc.last_news(), "a was down for 12 s | probe of a failed on n2: no SAN | a runs on n1");
 }
 
 #[test]
@@ -58,12 +58,12 @@ fn a_recovery_that_fails_after_the_alert_is_sent_once_and_named_at_the_end() {
 
     dc.note(operation("a", "start", "n1", Some("no login")));
     assert_eq!(dc.run(&down(), 10), [Critical]);
-    assert!(dc.last_news().ends_with("start of a failed on n1: no login"));
+    dc.assert_report_has(&["start of a failed on n1: no login"]);
 
     dc.note(operation("a", "start", "n2", Some("no login")));
     assert_eq!(dc.run(&down(), 10), []);
     assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
-    assert!(dc.last_news().ends_with("start of a failed on n2: no login"));
+    dc.assert_report_has(&["start of a failed on n2: no login"]);
 }
 
 #[test]
@@ -76,11 +76,11 @@ fn the_message_after_a_silence_says_that_the_node_is_still_missing() {
 }
 
 #[test]
-fn a_start_without_quorum_ends_with_its_return() {
+fn a_start_without_quorum_has_an_unknown_downtime() {
     let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
     incident.cause = Some(crate::Problem::new(crate::Level::Down, crate::Reason::NoQuorum));
     incident.end(State::Resolved, 0);
-    assert_eq!(incident.outcome(0), "quorum has returned");
+    assert_eq!(incident.brief(0).impact.english, "the downtime is unknown");
 }
 
 #[test]
@@ -89,13 +89,13 @@ fn a_warning_with_downtime_refers_to_a_later_outage_of_its_service() {
     let mut dc = Dc::new(Options::default());
     assert_eq!(dc.run(&down(), 10), [Critical]);
     assert_eq!(dc.run(&banned, 30), [Warning]);
-    assert!(!dc.last_news().contains("another outage"));
+    assert_eq!(dc.sent[1].row.incident.concurrent_outage, None);
 
     assert_eq!(dc.run(&down(), 30), [Critical]);
-    let reference = format!("another outage is recorded in incident {}", dc.sent[2].row.incident.id);
+    let reference = format!("Another outage: incident {}", dc.sent[2].row.incident.id);
     dc.run(&banned, 30);
     assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
-    assert!(dc.last_news().contains(&format!("10 s of downtime in this incident; {reference}")));
+    dc.assert_report_has(&["a was down for 10 s", &reference]);
 }
 
 #[test]
@@ -117,12 +117,11 @@ fn an_outage_names_the_failed_fencing_of_a_node_that_was_lost_before() {
     blocked.problems.iter_mut().find(|it| it.is_missing_node()).unwrap().reason = crate::Reason::NodeUnclean;
     dc.incidents.handle_health(dc.now, Some(blocked));
     assert_eq!(dc.wait(10), [Critical]);
-    assert!(dc.last_news().contains("fencing of n2 failed: jammed; waiting for the fencing of n2"));
-    assert!(dc.sent[1].row.incident.next_steps()[0].starts_with("fix the fence device"));
+    assert!(dc.last_news().contains("fencing of n2 failed: jammed"));
 
     dc.note(fenced(None));
     assert_eq!(dc.run(&pair(ALONE), 10), [Info]);
-    assert!(dc.last_news().contains("n2 was fenced"));
+    dc.assert_report_has(&["n2 was fenced"]);
 }
 
 #[test]
@@ -166,7 +165,7 @@ fn the_fencing_of_a_node_that_is_already_joining_again_is_an_incident() {
     dc.run(&pair(HEALTHY), 10);
 
     let [incident] = &dc.incidents.table().incidents()[..] else { panic!("expected one incident") };
-    assert!(incident.title().starts_with("fencing of n2 was requested"));
+    assert!(incident.brief(0).cause.english.starts_with("fencing of n2 was requested"));
 }
 
 #[test]
@@ -181,7 +180,7 @@ fn a_fencing_during_standby_does_not_explain_a_later_loss() {
 
     dc.note(loss());
     assert_eq!(dc.run(&pair(ALONE), 5), [Warning]);
-    assert_eq!(dc.sent[0].row.incident.title(), "node n2 was lost");
+    assert_eq!(dc.sent[0].row.incident.brief(0).cause.english, "node n2 was lost");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 mod causes;
 mod merging;
+mod paging;
 
 use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
@@ -28,13 +29,22 @@ struct Dc {
     log: Vec<Entry>,
     sent: Vec<Due>,
     updates: Vec<Update>,
+    unsilenced: Vec<String>,
 }
 
 impl Dc {
     fn new(options: Options) -> Dc {
         let now = Now { monotonic_ms: 0, wall_ms: 1_000_000_000 };
         let incidents = Incidents::new(now, "n1".into(), String::new(), Stored::default());
-        let mut dc = Dc { incidents, now, options, log: Vec::new(), sent: Vec::new(), updates: Vec::new() };
+        let mut dc = Dc {
+            incidents,
+            now,
+            options,
+            log: Vec::new(),
+            sent: Vec::new(),
+            updates: Vec::new(),
+            unsilenced: Vec::new(),
+        };
         dc.restart();
         dc.run(&pair(HEALTHY), 5);
         dc
@@ -77,8 +87,17 @@ impl Dc {
         self.incidents.handle_event(self.now, entry);
     }
 
+    /// The impact, the cause and the place in the last message.
     fn last_news(&self) -> String {
-        self.sent.last().unwrap().row.incident.news(self.now.wall_ms)
+        let brief = self.sent.last().unwrap().row.incident.brief(self.now.wall_ms);
+        format!("{} | {} | {}", brief.impact, brief.cause, brief.place)
+    }
+
+    #[track_caller]
+    fn assert_report_has(&self, parts: &[&str]) {
+        let report =
+            self.sent.last().unwrap().row.incident.report(&[], self.now.wall_ms, &|ms| ms.to_string());
+        assert!(parts.iter().all(|part| report.contains(part)), "{report}");
     }
 
     /// Returns the severities of the messages in that time.
@@ -101,6 +120,7 @@ impl Dc {
                     }
                     Output::Announce(entry) => self.incidents.handle_event(self.now, *entry),
                     Output::Send(update) => self.updates.push(*update),
+                    Output::Unsilence(key) => self.unsilenced.push(key.to_string()),
                 }
             }
         }
@@ -117,7 +137,7 @@ fn an_outage_during_a_warning_has_its_own_key_and_only_it_reaches_a_pager() {
     assert_eq!(story.each_ref().map(|cib| dc.run(cib, 30)), [[Warning], [Critical], [Info], [Info]]);
     let keys: Vec<_> = dc.sent.iter().map(|due| &due.row.incident.id).collect();
     assert!(keys[0] != keys[1] && keys[0] == keys[3] && keys[1] == keys[2]);
-    assert!(dc.sent[3].row.incident.outcome(0).ends_with(&format!("recorded in incident {}", keys[1])));
+    assert!(dc.last_news().starts_with(&format!("the downtime is in incident {}", keys[1])));
 
     let mut dc = Dc::new(Options { is_critical_only: true, ..Options::default() });
     assert_eq!(story.map(|cib| dc.run(&cib, 30)).concat(), [Critical, Info]);
@@ -145,7 +165,7 @@ fn a_lost_node_is_sent_at_once_and_one_that_was_shut_down_after_ten_minutes() {
     let mut dc = Dc::new(Options::default());
     dc.note(loss());
     assert_eq!(dc.run(&pair(ALONE), 5), [Warning]);
-    assert_eq!(dc.sent[0].row.incident.news(0), "a runs on n1; node n2 was lost");
+    assert_eq!(dc.last_news(), "failover is at risk | node n2 was lost | a runs on n1");
     assert_eq!(dc.run(&pair(HEALTHY), 5), [Info]);
 
     dc.note(Entry::new(0, Event::Left { node: "n2".into() }));
@@ -218,7 +238,7 @@ fn a_lost_node_in_maintenance_is_the_trigger_of_the_outage_that_it_causes() {
 
     dc.note(loss_of_holder());
     dc.run(&withdrawn(ALONE), 10);
-    assert_eq!(dc.sent[0].row.incident.title(), "node n2 was lost");
+    assert_eq!(dc.sent[0].row.incident.brief(0).cause.english, "node n2 was lost");
 }
 
 #[test]
@@ -231,7 +251,7 @@ fn a_power_loss_of_all_nodes_is_sent_once_they_have_quorum_again() {
 
     let incident = &dc.sent[0].row.incident;
     assert_eq!(incident.trigger, Trigger::ClusterInterrupted { node: "n1".into() });
-    assert_eq!(incident.outcome(0), "a has an unknown downtime");
+    assert_eq!(incident.brief(0).impact.english, "the downtime is unknown");
 
     dc.restart();
     assert_eq!(dc.run(&pair(HEALTHY), 30), []);
@@ -243,7 +263,7 @@ fn the_loss_of_a_node_names_the_service_even_if_that_is_already_down() {
     dc.run(&down(), 10);
     dc.note(loss());
     dc.run(&cib(&primitive("a", ""), &ban("n1"), ["", "offline"]), 10);
-    assert_eq!(dc.sent[1].row.incident.news(0), "a is not in service; node n2 was lost");
+    assert_eq!(dc.last_news(), "failover is at risk | node n2 was lost | a is not in service on any node");
 }
 
 #[test]
@@ -268,6 +288,7 @@ fn operation(resource: &str, operation: &str, node: &str, failure: Option<&str>)
         failure: failure.map(str::to_string),
         is_address: false,
         active: None,
+        interval_ms: None,
     };
     Entry::new(0, event)
 }
@@ -283,20 +304,17 @@ fn a_new_keeper_does_not_take_a_restarted_instance_for_the_only_one() {
     dc.note(operation("a", "start", "n2", None));
     dc.note(Entry::new(0, Event::Lost { node: "n2".into(), noticed_after_ms: Some(1_000), resources }));
     dc.run(&cib(&clone, "", ALONE), 10);
-    assert_eq!(dc.sent[0].row.incident.news(0), "a runs on n1; node n2 was lost");
+    assert_eq!(dc.last_news(), "failover is at risk | node n2 was lost | a runs on n1");
 }
 
 #[test]
 fn the_time_without_quorum_is_downtime_unless_the_service_is_found_running() {
-    for (is_started, expected) in [
-        (true, "a runs on n1 after up to 40 s of downtime"),
-        (false, "the state of the services is unknown for 41 s"),
-    ] {
+    for (is_started, expected) in [(true, "a was down for up to 40 s"), (false, "the downtime is unknown")] {
         let mut dc = Dc::new(Options::default());
         dc.note(loss_of_holder());
         dc.note(Entry::new(0, Event::Quorum { has: false }));
         dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 40);
-        assert!(dc.last_news().ends_with("a is not in service in this partition"), "{}", dc.last_news());
+        assert!(dc.last_news().contains("a is not in service in this partition"), "{}", dc.last_news());
 
         dc.hand_over();
         if is_started {
@@ -340,8 +358,8 @@ fn a_new_keeper_measures_the_outage_of_a_group_that_its_predecessor_failed_to_st
     dc.note(operation("b", "start", "n1", None));
     dc.run(&cib(&group, "", ["a:start:0 b:start:0", "offline"]), 10);
 
-    let news = dc.sent[0].row.incident.news(dc.now.wall_ms);
-    assert!(news.starts_with("a, b run on n1 after 9"), "{news}");
+    let news = dc.last_news();
+    assert!(news.starts_with("a, b were down for 9"), "{news}");
 }
 
 #[test]
@@ -396,11 +414,7 @@ fn a_dependent_that_a_later_transition_restarts_has_its_own_downtime() {
     dc.note(operation("b", "start", "n1", None));
     assert_eq!(dc.run(&with("a:start:0 b:start:0"), 10), [Info]);
 
-    let news = dc.last_news();
-    assert!(
-        news.starts_with("a runs on n1 after 32 s") && news.contains("b runs on n1 after 12 s"),
-        "{news}"
-    );
+    dc.assert_report_has(&["a, b were down for up to 32 s", "b on n1: unavailable for 12 s"]);
 }
 
 #[test]
@@ -413,7 +427,7 @@ fn a_move_whose_target_is_lost_with_the_keeper_is_an_outage() {
     dc.note(loss());
     dc.note(operation("a", "start", "n1", None));
     dc.run(&pair(ALONE), 10);
-    assert_eq!(dc.last_news(), "a runs on n1 after 12 s of downtime; node n2 was lost");
+    assert_eq!(dc.last_news(), "a was down for 12 s | node n2 was lost | a runs on n1");
 }
 
 #[test]
@@ -442,7 +456,7 @@ fn an_outage_names_its_failure_even_if_an_older_warning_has_that_node() {
 
     dc.note(loss_of_holder());
     assert_eq!(dc.run(&with_attribute(&pair(["", "offline"]), "standby", "on"), 10), [Critical]);
-    assert_eq!(dc.last_news(), "a is unavailable; node n2 was lost; n1 is in standby or maintenance");
+    assert_eq!(dc.last_news(), "a is down | node n2 was lost | a is not in service on any node");
 }
 
 #[test]
@@ -513,7 +527,7 @@ fn the_downtime_on_a_lost_remote_node_is_a_lower_limit() {
     dc.note(loss_of_holder());
     dc.note(operation("a", "start", "n1", None));
     dc.run(&pair(HEALTHY), 10);
-    assert!(dc.last_news().starts_with("a runs on n1 after at least"), "{}", dc.last_news());
+    assert!(dc.last_news().starts_with("a was down for at least"), "{}", dc.last_news());
 }
 
 #[test]
@@ -531,11 +545,10 @@ fn a_service_that_is_given_up_does_not_lengthen_the_recovery_of_another() {
     dc.run(&group("", "a:start:0"), 20);
     assert_eq!(dc.run(&group(DISABLED, "a:start:0"), 10), [Info]);
 
-    assert_eq!(
-        dc.sent[1].row.incident.outcome(dc.now.wall_ms),
-        "a was recovered within 12 s; b was stopped on purpose"
-    );
-    assert!(dc.last_news().starts_with("b was stopped on purpose after 32 s"), "{}", dc.last_news());
+    dc.assert_report_has(&[
+        "a on n1: unavailable for 12 s",
+        "b on n1: unavailable for 32 s, then stopped on purpose",
+    ]);
 }
 
 #[test]
@@ -550,8 +563,8 @@ fn a_service_that_is_found_dead_after_maintenance_may_have_been_down_all_along()
         assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
 
         let news = dc.last_news();
-        assert_eq!(news.contains("after at least"), is_unknown, "{news}");
-        assert_eq!(news.contains("unknown for 40 s"), is_unknown, "{news}");
+        assert_eq!(news.contains("down for at least"), is_unknown, "{news}");
+        assert_eq!(dc.sent[0].row.incident.unobserved_ms(dc.now.wall_ms) == 40_000, is_unknown);
     }
 }
 
@@ -611,7 +624,7 @@ fn a_warning_that_has_become_a_failed_check_is_named_once() {
     let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
     incident.cause = Some(check(None));
     incident.problems = vec![check(Some(5)), check(Some(5)).on("n2")];
-    assert_eq!(incident.further_problems().collect::<Vec<_>>(), [&incident.problems[1]]);
+    assert!(incident.brief(0).place.english.ends_with("failed on n2"));
 }
 
 #[test]
@@ -632,7 +645,7 @@ fn an_incident_includes_the_failback_unless_that_hangs() {
 
 #[test]
 fn a_node_that_has_returned_unfenced_is_lost_again_in_a_new_incident() {
-    let fenced = |nodes| pair(nodes).replace("value='false'", "value='true'");
+    let fenced = |nodes| cib("", "", nodes).replace("value='false'", "value='true'");
     let failure = serde_json::json!({
         "at_ms": 0, "event": "fenced", "node": "n2", "action": "reboot", "by": "n1", "failure": "jammed",
     });
@@ -644,7 +657,7 @@ fn a_node_that_has_returned_unfenced_is_lost_again_in_a_new_incident() {
 
     let mut facts = Facts::default();
     facts.unrepaired_fencing = Some("jammed".into());
-    let document = xml::Document::parse(&fenced(HEALTHY)).unwrap();
+    let document = xml::Document::parse(&fenced(["", ""])).unwrap();
     let schedule = scheduler::schedule(document, &scheduler::Settings::default()).unwrap();
     dc.incidents.handle_health(dc.now, Some(Health::of(&schedule, &facts)));
     assert!(!dc.wait(20).contains(&Info));
@@ -657,23 +670,6 @@ fn a_node_that_has_returned_unfenced_is_lost_again_in_a_new_incident() {
 }
 
 #[test]
-fn an_outage_says_that_its_service_is_not_managed() {
-    let unmanaged = DISABLED.replace("target-role", "is-managed").replace("Stopped", "false");
-    let cases = [
-        (cib(&primitive("a", &unmanaged), "", ["", ""]), true),
-        (pair(["a:stop:1", ""]), false),
-        (down(), false),
-    ];
-    for (cib, is_named) in cases {
-        let mut dc = Dc::new(Options::default());
-        dc.note(operation("a", "monitor", "n1", Some("dead")));
-        assert_eq!(dc.run(&cib, 10), [Critical]);
-        assert_eq!(dc.last_news().contains("a is not managed"), is_named);
-        assert_eq!(dc.sent[0].row.incident.next_steps()[0].ends_with("pcs resource manage a"), is_named);
-    }
-}
-
-#[test]
 fn a_service_that_is_down_in_a_newer_incident_is_not_called_recovered() {
     let mut dc = Dc::new(Options::default());
     dc.run(&pair(["", "a:start:0"]), 5);
@@ -682,15 +678,8 @@ fn a_service_that_is_down_in_a_newer_incident_is_not_called_recovered() {
     assert_eq!(dc.run(&cib(&primitive("a", ""), &ban("n1"), ["", "offline"]), 20), [Critical]);
 
     assert_eq!(dc.run(&down(), 10), [Info]);
-    let outcome = dc.sent.last().unwrap().row.incident.outcome(dc.now.wall_ms);
     let newer = &dc.incidents.table().rows[1].incident.id;
-    assert_eq!(
-        outcome,
-        format!(
-            "a was out of service again when this incident ended; another outage is recorded in incident {newer}"
-        )
-    );
-    assert!(dc.last_news().starts_with(&outcome));
+    dc.assert_report_has(&["a is not in service", &format!("Another outage: incident {newer}")]);
 }
 
 #[test]
@@ -718,21 +707,5 @@ fn an_outage_that_outlasts_maintenance_is_reported_in_full() {
 
     dc.note(serde_json::from_value(decision).unwrap());
     assert_eq!(dc.run(&pair(["", "a:start:0"]), 10), [Info]);
-    assert!(
-        dc.last_news().starts_with("a runs on n2 after 20 s of downtime; cause: the check of a failed on n1")
-    );
-}
-
-#[test]
-fn a_check_that_now_fails_elsewhere_is_marked_as_past() {
-    let check = |node| {
-        crate::Problem::new(crate::Level::Degraded, crate::Reason::CheckFailed { since_ms: None }).on(node)
-    };
-    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
-    incident.cause = Some(check("n1"));
-    incident.problems = vec![check("n2")];
-    assert!(incident.news(0).starts_with("at first, "));
-
-    incident.problems.push(check("n1"));
-    assert!(!incident.news(0).contains("at first"));
+    assert!(dc.last_news().starts_with("a was down for 20 s | the check of a failed on n1"));
 }

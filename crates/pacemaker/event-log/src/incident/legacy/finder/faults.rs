@@ -231,6 +231,7 @@ impl<'a> Finder<'a> {
             time: Interval { from_ms, to_ms: OPEN },
             is_promotion: fault.reason == Reason::NoPrimary,
             is_unobserved: false,
+            undetected_ms: 0,
         });
     }
 

@@ -649,6 +649,7 @@ impl<'a> Finder<'a> {
                 time: Interval { from_ms: change.at_ms, to_ms: OPEN },
                 is_promotion: change.is_promotable,
                 is_unobserved: false,
+                undetected_ms: 0,
             });
         }
     }

@@ -1,0 +1,148 @@
+//! One thing that needs the administrator. Every display filters and formats the same list of these.
+
+use std::fmt;
+
+use base::Text;
+use event_log::incident::Incident;
+use health::Problem;
+use health::keys::{Code, Key};
+use serde::{Serialize, Serializer};
+use simulate::why::ReasonKind;
+use status::Remedy;
+
+/// Later variants are more urgent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Severity {
+    /// A risk that does not lower the health.
+    Notice,
+    Degraded,
+    Unknown,
+    /// Resources could not be recovered, or could run twice.
+    Serious,
+    Down,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Cause {
+    Scheduler(ReasonKind),
+    /// What an agent, a check or a daemon has said.
+    Reported(Text),
+}
+
+/// `Display` gives the summary and the cause in English.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Finding {
+    pub code: Code,
+    /// The resource, node or file concerned; empty for the whole cluster.
+    pub subject: String,
+    pub severity: Severity,
+    pub summary: Text,
+    pub cause: Option<Cause>,
+    pub remedy: Option<Remedy>,
+    /// A dangerous step, for the case that the remedy does not help.
+    pub last_resort: Option<Remedy>,
+    /// The primitives that it affects.
+    pub resources: Vec<String>,
+    /// Those of them that are stopped only because they depend on the others.
+    pub dependents: Vec<String>,
+    /// The problems of the health that it explains.
+    pub problems: Vec<Problem>,
+    /// Another finding has the same cause and remedy.
+    pub is_repeat: bool,
+    /// It belongs to the list `warnings` in JSON, which omits what the health and the resources say there.
+    pub is_warning: bool,
+}
+
+impl Finding {
+    pub(crate) fn notice(
+        code: Code,
+        subject: &str,
+        summary: Text,
+        remedy: impl Into<Option<Remedy>>,
+    ) -> Finding {
+        Finding {
+            code,
+            subject: subject.into(),
+            severity: Severity::Notice,
+            summary,
+            cause: None,
+            remedy: remedy.into(),
+            last_resort: None,
+            resources: Vec::new(),
+            dependents: Vec::new(),
+            problems: Vec::new(),
+            is_repeat: false,
+            is_warning: true,
+        }
+    }
+
+    pub(crate) fn serious(
+        code: Code,
+        subject: &str,
+        summary: Text,
+        remedy: impl Into<Option<Remedy>>,
+    ) -> Finding {
+        Finding { severity: Severity::Serious, ..Finding::notice(code, subject, summary, remedy) }
+    }
+
+    /// The key that silences it; `None` if it cannot be silenced.
+    pub fn key(&self) -> Option<Key> {
+        let is_silenceable = self.severity <= Severity::Degraded && Code::SILENCEABLE.contains(&self.code);
+        is_silenceable.then(|| self.code.of(&self.subject))
+    }
+
+    /// The scheduler's reason, if that is the cause.
+    pub fn reason(&self) -> Option<&ReasonKind> {
+        let Some(Cause::Scheduler(reason)) = &self.cause else { return None };
+        Some(reason)
+    }
+
+    /// Whether an open incident reports the same fault.
+    pub fn is_part_of(&self, incident: &Incident) -> bool {
+        self.problems.iter().any(|own| incident.problems.iter().any(|it| it.is_like(own)))
+    }
+
+    pub fn with_dependents(&self) -> String {
+        match self.dependents.join(", ").as_str() {
+            "" => self.to_string(),
+            names => format!("{self}. Also stopped as a result: {names}"),
+        }
+    }
+
+    /// The whole finding in one line.
+    pub fn line(&self) -> String {
+        let mut line = self.with_dependents();
+        line.extend(self.remedy.as_ref().map(|remedy| format!(". Next: {remedy}")));
+        line
+    }
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Cause::Scheduler(reason) => reason.fmt(f),
+            Cause::Reported(text) => text.fmt(f),
+        }
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.summary)?;
+        self.cause.as_ref().map_or(Ok(()), |cause| write!(f, ": {cause}"))
+    }
+}
+
+impl Serialize for Finding {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let weight = if self.severity >= Severity::Serious { Severity::Serious } else { Severity::Notice };
+        let json = serde_json::json!({
+            "code": self.code.name(), "key": self.key().as_ref().map(Key::to_string), "about": self.subject,
+            "severity": self.severity, "weight": weight, "text": self.to_string(),
+            "fix": self.remedy.as_ref().map(Remedy::to_string),
+            "last_resort": self.last_resort.as_ref().map(Remedy::to_string),
+        });
+        json.serialize(serializer)
+    }
+}

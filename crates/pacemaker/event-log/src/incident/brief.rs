@@ -1,0 +1,208 @@
+//! An incident in the four parts that every screen and message shows.
+
+use std::collections::BTreeSet;
+
+use base::{Text, text};
+
+use super::{Bound, Incident, State, Trigger, Wait};
+use crate::health::{Level, Origin, Problem, Reason};
+use crate::history::duration;
+use crate::one_line;
+
+/// Downtimes that differ by less than this are given as one.
+const ALIKE_MS: u64 = 500;
+const SUBJECT_CHARS_MAX: usize = 80;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Brief {
+    pub impact: Text,
+    pub cause: Text,
+    /// Where the services run now, and what is still in the way.
+    pub place: Text,
+    /// `None` once the incident has ended.
+    pub next: Option<String>,
+}
+
+impl Bound {
+    #[must_use]
+    pub fn qualify(self, time_ms: u64) -> Text {
+        let time = duration(time_ms);
+        match self {
+            Bound::Exact => time.into(),
+            Bound::AtMost => text!("up to {time}", "{time} como máximo"),
+            Bound::AtLeast => text!("at least {time}", "al menos {time}"),
+        }
+    }
+}
+
+/// The names, and in English the verb that agrees with them. The Spanish sentences need none.
+fn with_verb(names: &[impl AsRef<str>], singular: &str, plural: &str) -> Text {
+    let list = Text::list(names);
+    let verb = if names.len() == 1 { singular } else { plural };
+    text!("{list} {verb}", "{list:#}")
+}
+
+fn explained(problem: &Problem) -> Text {
+    problem.explanation.as_ref().map_or_else(|| problem.describe(), Text::from)
+}
+
+impl Incident {
+    #[must_use]
+    pub fn brief(&self, now_ms: i64) -> Brief {
+        let impact = self.impact(now_ms);
+        let mut place = self.place();
+        if let Some(obstacle) = self.obstacle().filter(|it| *it != impact) {
+            place = text!("{place}; {obstacle}", "{place:#}; {obstacle:#}");
+        }
+        Brief { impact, cause: self.root_cause(), place, next: self.next_step() }
+    }
+
+    /// The impact and the cause in one line.
+    #[must_use]
+    pub fn headline(&self, now_ms: i64) -> String {
+        let impact = self.impact(now_ms).english;
+        let cause = self.root_cause().english;
+        one_line(&if cause.starts_with(&impact) { cause } else { format!("{impact}: {cause}") })
+    }
+
+    /// The headline as the subject of a message. If that is too long, the agent's own words stand for the cause.
+    #[must_use]
+    pub fn subject(&self, label: &str, now_ms: i64) -> String {
+        let fits = |text: &str| text.chars().count() <= SUBJECT_CHARS_MAX;
+        let reported = match (&self.cause, &self.trigger) {
+            (Some(cause), _) => cause.detail.as_ref(),
+            (None, Trigger::OperationFailed { reason, .. }) => Some(reason),
+            _ => None,
+        };
+
+        let mut subject = one_line(&format!("{label}: {}", self.headline(now_ms)));
+        if let Some(words) = reported.filter(|_| !fits(&subject)) {
+            subject = one_line(&format!("{label}: {} ({words})", self.impact(now_ms)));
+        }
+        if !fits(&subject) {
+            subject = subject.chars().take(SUBJECT_CHARS_MAX - "...".len()).collect::<String>() + "...";
+        }
+        subject
+    }
+
+    fn impact(&self, now_ms: i64) -> Text {
+        let down = Vec::from_iter(self.unavailable().collect::<BTreeSet<_>>());
+        let first = self.problems.first();
+        let lasting = self
+            .problems
+            .iter()
+            .find(|it| it.level > Level::Degraded || matches!(it.reason, Reason::Flapping { .. }));
+
+        if self.waits.contains(&Wait::Quorum) {
+            return text!("services may be down", "los servicios pueden estar caídos");
+        }
+        if !down.is_empty() {
+            let down = with_verb(&down, "is", "are");
+            return text!("{down} down", "{down:#} sin servicio");
+        }
+        if let Some(problem) = lasting.or(self.duplicates.first()) {
+            return problem.summary();
+        }
+        if let Some(downtime) = self.downtime(now_ms) {
+            return downtime;
+        }
+
+        match (first.map(|it| &it.reason), &self.concurrent_outage) {
+            (Some(Reason::Unfenceable | Reason::FenceDeviceFailed), _) => {
+                text!("fencing does not work", "el fencing no funciona")
+            }
+            (Some(_), _) => text!("failover is at risk", "la conmutación está en riesgo"),
+            _ if self.has_unknown_downtime() => {
+                text!("the downtime is unknown", "se desconoce la inactividad")
+            }
+            (_, Some(id)) => {
+                text!("the downtime is in incident {id}", "la inactividad consta en el incidente {id}")
+            }
+            _ => text!("no downtime was observed", "no se observó inactividad"),
+        }
+    }
+
+    fn has_unknown_downtime(&self) -> bool {
+        self.state == State::Unobserved
+            || !self.unobserved.is_empty()
+            || self.outages.iter().any(|it| it.is_unobserved)
+            || matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. })
+            || self.cause.as_ref().is_some_and(|it| it.reason == Reason::NoQuorum)
+    }
+
+    /// The services that were seen to be down, with the longest of their downtimes.
+    fn downtime(&self, now_ms: i64) -> Option<Text> {
+        let totals_ms = self.downtimes_ms(now_ms);
+        let (worst, longest_ms) = totals_ms.iter().max_by_key(|(_, ms)| **ms)?;
+        let bound = match self.bound(worst) {
+            Bound::Exact if totals_ms.values().any(|ms| longest_ms - ms >= ALIKE_MS) => Bound::AtMost,
+            bound => bound,
+        };
+
+        let names = with_verb(&Vec::from_iter(totals_ms.keys()), "was", "were");
+        let time = bound.qualify(*longest_ms);
+        Some(text!("{names} down for {time}", "{names:#} sin servicio durante {time:#}"))
+    }
+
+    fn root_cause(&self) -> Text {
+        self.cause.as_ref().map_or_else(|| self.trigger.describe(), explained)
+    }
+
+    /// The place of the service that matters most, which is one that is down or else an address, and of those beside it.
+    fn place(&self) -> Text {
+        let Some(main) = self.places.values().min_by_key(|it| (!it.nodes.is_empty(), it.address.is_none()))
+        else {
+            return text!("no location is recorded", "no consta ninguna ubicación");
+        };
+
+        let mut names = Vec::new();
+        for (id, place) in self.places.iter().filter(|(_, it)| it.nodes == main.nodes) {
+            names.push(place.address.as_ref().map_or_else(|| id.clone(), |ip| format!("{id} ({ip})")));
+        }
+        if !main.nodes.is_empty() {
+            let names = with_verb(&names, "runs", "run");
+            let nodes = Text::list(&main.nodes);
+            return text!("{names} on {nodes}", "{names:#} en {nodes:#}");
+        }
+
+        let names = with_verb(&names, "is", "are");
+        if self.waits.contains(&Wait::Quorum) {
+            return text!(
+                "{names} not in service in this partition",
+                "{names:#} sin servicio en esta partición"
+            );
+        }
+        text!("{names} not in service on any node", "{names:#} sin servicio en ningún nodo")
+    }
+
+    /// The most urgent present fault that the cause does not name.
+    fn obstacle(&self) -> Option<Text> {
+        if !self.is_open() {
+            let absent = with_verb(&self.absent_nodes, "has", "have");
+            return (!self.absent_nodes.is_empty())
+                .then(|| text!("{absent} not rejoined", "{absent:#} aún fuera del clúster"));
+        }
+
+        let mut unfenced = self.fencing.iter().filter(|it| it.fenced_by.is_none());
+        if let Some((node, reason)) = unfenced.find_map(|it| Some((&it.node, it.last_failure.as_ref()?))) {
+            return Some(text!("fencing of {node} failed: {reason}", "el fencing de {node} falló: {reason}"));
+        }
+
+        let is_news = |it: &&Problem| match (&it.reason, &self.cause) {
+            (_, Some(cause)) if explained(it) == explained(cause) => false,
+            _ if it.explanation.is_some() => true,
+            (Reason::NodeOffline | Reason::NodeUnclean | Reason::NoQuorum | Reason::Unconfirmed, _) => false,
+            (Reason::NotRunning | Reason::NoPrimary, _) => it.detail.is_some(),
+            _ => it.origin == Origin::Fault,
+        };
+        self.problems.iter().find(is_news).map(explained).or_else(|| self.waits.first().map(Wait::describe))
+    }
+
+    /// The keeper of an earlier release records no remedies.
+    pub(super) fn next_step(&self) -> Option<String> {
+        let remedy = self.problems.first().and_then(|it| it.remedy.clone());
+        let inquiry =
+            self.unavailable().next().map_or("relevo status".into(), |id| format!("relevo why {id}"));
+        self.is_open().then(|| remedy.unwrap_or(inquiry))
+    }
+}
