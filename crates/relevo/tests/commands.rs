@@ -60,6 +60,26 @@ fn lost_output_is_a_failure() {
     }
 }
 
+/// As since Pacemaker 3.0.2.
+#[test]
+fn cibadmin_queries_by_default() {
+    let cib = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/commands/calls/cib.xml");
+    let run = |words: &[&str]| {
+        Command::new(PROGRAM).arg("cibadmin").args(words).env("CIB_file", cib).output().unwrap()
+    };
+    assert_eq!(run(&[]), run(&["--query"]));
+    assert_eq!(run(&["--xml-text", "<nodes/>"]).status.code(), Some(64));
+}
+
+#[test]
+fn apply_refuses_a_file_above_the_input_limit() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    file.as_file().set_len(600_000_000).unwrap();
+    let output = Command::new(PROGRAM).args(["apply", "--check"]).arg(file.path()).output().unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(errors.contains("MiB"), "{errors}");
+}
+
 #[test]
 fn crm_mon() {
     suite::check("crm_mon", |case| case["setup"].is_null());

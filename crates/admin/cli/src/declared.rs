@@ -1,7 +1,6 @@
 //! `relevo export` and `relevo apply`: the command lines of [`crm_lang::declared`] and [`procedures::declared`].
 
 use std::env::VarError;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use admin::files;
@@ -109,12 +108,8 @@ fn start_apply(call: &Call) -> Exit {
 }
 
 fn read(path: &Path) -> Result<String, Failure> {
-    let bytes = if path == "-" {
-        let mut bytes = Vec::new();
-        std::io::stdin().read_to_end(&mut bytes).map(|_| bytes)
-    } else {
-        std::fs::read(path)
-    };
+    let bytes =
+        if path == "-" { sys::file::read_stream(std::io::stdin()) } else { sys::file::read_input(path) };
     let bytes = bytes.map_err(|error| file_failure(path, error))?;
     crm_lang::script::decode(&bytes).map_err(|error| file_failure(path, error))
 }
@@ -128,7 +123,8 @@ fn look_up(file: &Path, reference: Reference<'_>) -> Result<Option<String>, Stri
             Err(VarError::NotUnicode(_)) => Err("it is not UTF-8".into()),
         },
         Reference::File(path) => {
-            let bytes = std::fs::read(file.with_file_name(path)).map_err(|error| error.to_string())?;
+            let bytes =
+                sys::file::read_input(file.with_file_name(path)).map_err(|error| error.to_string())?;
             let text = String::from_utf8(bytes).map_err(|_| "it is not UTF-8")?;
 
             // What a Windows editor adds would silently become part of a password.

@@ -128,10 +128,6 @@ const COMMANDS: &[&str] = &[
 ];
 
 pub fn main(arguments: Vec<OsString>) -> i32 {
-    if arguments.is_empty() {
-        err(&TOOL.help());
-        return ExitCode::USAGE.0;
-    }
     start(&TOOL, arguments, run)
 }
 
@@ -140,7 +136,9 @@ fn run(parsed: &Parsed) -> ExitCode {
         err(&format!("non-option ARGV-elements: {}", parsed.words.join(" ")));
         return ExitCode::USAGE;
     }
-    let Some(command) = parsed.last_of(COMMANDS) else {
+    // XML input shows that a change was meant, and a query would appear to have made it.
+    let has_input = ["xml-file", "xml-pipe", "xml-text"].into_iter().any(|option| parsed.has(option));
+    let Some(command) = parsed.last_of(COMMANDS).or((!has_input).then_some("query")) else {
         err(&TOOL.help());
         return ExitCode::USAGE;
     };
