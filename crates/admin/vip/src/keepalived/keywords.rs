@@ -8,9 +8,9 @@ const UNNECESSARY: &[(&str, &str)] = &[
         "router_id lvs_id virtual_router_id version vrrp_version native_ipv6 vrrp_mcast_group* mcast_src_ip mcast_dst_ip unicast_* \
          track_src_ip check_unicast_src vrrp_check_unicast_src old_unicast_checksum v3_checksum_as_v2 vrrp_strict strict_mode \
          skip_check_adv_addr vrrp_skip_check_adv_addr lower_prio_no_advert vrrp_lower_prio_no_advert higher_prio_send_advert \
-         vrrp_higher_prio_send_advert log_unknown_vrids disable_local_igmp vrrp_startup_delay",
+         vrrp_higher_prio_send_advert log_unknown_vrids disable_local_igmp vrrp_startup_delay vrrp_delay_after_boot thread_timer_expired",
     ),
-    ("Corosync encrypts its traffic with a generated key", "authentication"),
+    ("Corosync encrypts its traffic with a generated key", "authentication auth_hmac"),
     (
         "Corosync's token timeout detects a failed node",
         "advert_int down_timer_adverts vrrp_down_timer_adverts",
@@ -38,7 +38,8 @@ const UNNECESSARY: &[(&str, &str)] = &[
         "it concerns only keepalived's own processes",
         "debug process_name* vrrp_process_name max_auto_priority min_auto_priority_delay vrrp_priority vrrp_no_swap vrrp_rt_priority \
          vrrp_cpu_affinity vrrp_rlimit_* checker_* vrrp_netlink_* process_monitor_* vrrp_rx_bufs_* kernel_rx_buf_size reload_* \
-         tmp_config_directory config_save_dir include_check use_pid_dir child_wait_time instance data_use_instance random_seed",
+         tmp_config_directory config_save_dir include_check use_pid_dir child_wait_time instance data_use_instance random_seed \
+         state_dump_file stats_dump_file json_dump_file state_file_location json_version iproute_usr_dir iproute_etc_dir",
     ),
     ("keepalived 2 ignores it", "script_security vrrp_unicast_bind vrrp_unicast_peer no_preempt ha_suspend"),
     ("it has no effect without a virtual_server", "lvs_sync_daemon* lvs_flush* lvs_timeouts"),

@@ -44,6 +44,15 @@ fn only_a_script_without_a_weight_is_required() {
 }
 
 #[test]
+fn settings_for_keepalived_itself_are_not_refused() {
+    let globals = "global_defs {\n state_dump_file /run/state\n iproute_usr_dir /usr/share/iproute2\n}\n";
+    assert_eq!(
+        commands(&(instance("auth_hmac {\n active_key 1\n}") + globals), ""),
+        commands(&instance(""), "")
+    );
+}
+
+#[test]
 fn a_sync_group_is_one_virtual_ip() {
     let rest = "vrrp_instance w {\n interface eth1\n virtual_ipaddress { 2001:db8::1 dev eth2 }\n}\nvrrp_sync_group g {\n group { v w }\n notify /n\n}";
     assert_eq!(
