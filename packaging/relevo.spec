@@ -18,7 +18,6 @@ Summary: Linux high-availability cluster in one program
 # The source is GPL-2.0-or-later, but linked crates under Apache-2.0 require version 3. The copyright file has all notices.
 License: GPL-3.0-or-later AND BSD-3-Clause
 Requires(pre): (shadow-utils or shadow)
-Requires(post): (policycoreutils-python-utils if selinux-policy-targeted)
 
 %description
 Keeps services available on two or more servers: when a node fails, its resources fail over to another node. This package
@@ -100,7 +99,7 @@ place() {
 }
 for package in relevo corosync pacemaker pacemaker-remote pacemaker-cli-utils pcs crmsh; do
     cd %{staged}/$package
-    find . \( -path ./DEBIAN -o -path ./usr/share/doc -o -path ./usr/share/lintian \) -prune -o \
+    find . \( -path ./DEBIAN -o -path ./etc/apt -o -path ./usr/share/doc -o -path ./usr/share/lintian \) -prune -o \
         \( ! -type d -o -empty \) -print | while read -r path; do
         target=$(echo "$path" | place)
         mkdir -p "%{buildroot}$(dirname "$target")"
@@ -113,6 +112,17 @@ for package in relevo corosync pacemaker pacemaker-remote pacemaker-cli-utils pc
 done
 # On Debian the settings and agents belong to packages that stay. Here they would go with those that are replaced.
 cp -r %{staged}/../files/rpm/* %{buildroot}
+# SELinux labels a daemon by its path, and ignores the label of a link. The program itself must keep the label of ordinary
+# commands, or booth and DRBD may not run the tools. Each script runs a link of its own name, which names the process.
+for daemon in corosync pacemakerd pcsd; do
+    ln -s ../../sbin/relevo %{buildroot}/usr/libexec/relevo/$daemon
+    rm %{buildroot}/usr/sbin/$daemon
+    printf '#!/bin/sh\nexec /usr/libexec/relevo/%%s "$@"\n' $daemon >%{buildroot}/usr/sbin/$daemon
+    chmod 755 %{buildroot}/usr/sbin/$daemon
+done
+# The corosync.conf of a migrated node names the distribution's log file.
+sed -i '1s|^|/var/log/cluster/corosync.log |' %{buildroot}/etc/logrotate.d/corosync
+mkdir -p %{buildroot}/var/log/cluster
 mkdir -p %{buildroot}/usr/share/doc/relevo
 for part in docs contrib CHANGELOG.md; do
     cp -a %{staged}/relevo/usr/share/doc/relevo/$part %{buildroot}/usr/share/doc/relevo
@@ -129,21 +139,13 @@ getent passwd hacluster >/dev/null ||
     useradd -r -g haclient -u 189 -s /sbin/nologin -c "cluster user" hacluster ||
     useradd -r -g haclient -s /sbin/nologin -c "cluster user" hacluster
 
-# The policy labels the daemons by paths that are links here. Without the label, sbd, the DLM and booth may not connect to them.
-# Where /usr/sbin is an alias of /usr/bin, semanage accepts only the latter.
-%post
-if command -v semanage >/dev/null; then
-    for path in /usr/sbin/relevo /usr/bin/relevo; do
-        semanage fcontext -a -t cluster_exec_t $path 2>/dev/null || :
-    done
-    restorecon /usr/sbin/relevo || :
-fi
-
-%postun
-if [ "$1" = 0 ] && command -v semanage >/dev/null; then
+# Releases up to 0.3.0 gave the program the label of the daemons with a local rule, which an upgrade would keep.
+%posttrans
+if grep -qs 'bin/relevo ' /etc/selinux/*/contexts/files/file_contexts.local; then
     for path in /usr/sbin/relevo /usr/bin/relevo; do
         semanage fcontext -d $path 2>/dev/null || :
     done
+    restorecon /usr/sbin/relevo || :
 fi
 
 %pre -n corosync
@@ -204,6 +206,7 @@ systemctl daemon-reload >/dev/null 2>&1 || :
 %license /usr/share/licenses/relevo
 
 %files -n corosync -f corosync.files
+%dir /var/log/cluster
 
 %files -n pacemaker -f pacemaker.files
 %config(noreplace) %attr(644, root, root) /etc/logrotate.d/pacemaker

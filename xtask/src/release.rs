@@ -45,6 +45,7 @@ pub fn release(arguments: &[String]) -> Result<(), String> {
     std::fs::write(&list, notices::table()?).map_err(|error| format!("{}: {error}", list.display()))?;
     shell(&format!(
         r#"packaging/tarball "$1/../{REPOSITORY}" "$1/$2.tar.gz"
+        packaging/installer "$1/../{REPOSITORY}" "$1/$2-apt.run"
         cd "$1"
         tar -czf "$2-apt.tar.gz" -C ../{REPOSITORY} --owner=0 --group=0 --numeric-owner .
         cp ../{RPMS}/*.rpm .

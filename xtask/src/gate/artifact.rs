@@ -12,6 +12,7 @@ const SOURCE: &str = ".source";
 const UNPACK: &str = r#"cd "$1"; exec 9>lock; flock 9; [ ! -e unpacked ] || exit 0
     rm -rf apt rpm root; mkdir apt rpm
     tar -xzf "$0"/relevo-*-"$2"-apt.tar.gz -C apt; cp "$0"/relevo-*-"$2".tar.gz relevo.tar.gz; cp "$0"/*.rpm rpm
+    cp "$0"/relevo-*-"$2"-apt.run relevo.run
     dpkg-deb -x apt/relevo_*.deb root; sync -f .; touch unpacked"#;
 
 pub struct Artifact {
@@ -35,7 +36,7 @@ fn source_hash() -> Result<String, String> {
 impl Artifact {
     pub fn open(files: &Path) -> Result<Artifact, String> {
         let files = files.canonicalize().map_err(|error| format!("{}: {error}", files.display()))?;
-        let hash = hash(r#"cd "$0" && LC_ALL=C && sha256sum -- *.tar.gz *.rpm"#, &files)
+        let hash = hash(r#"cd "$0" && LC_ALL=C && sha256sum -- *.tar.gz *.rpm *.run"#, &files)
             .ok_or_else(|| format!("{} does not have the files of 'cargo xtask release'", files.display()))?;
         Ok(Artifact { files, directory: target().join("gate").join(hash) })
     }

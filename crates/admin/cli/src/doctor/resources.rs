@@ -19,7 +19,11 @@ pub(super) fn is_pacemaker_ours() -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let mut directories = std::env::split_paths(&path).chain(["/usr/sbin".into()]);
     let program = directories.find_map(|directory| directory.join("pacemakerd").canonicalize().ok());
-    program.is_some_and(|program| !program.ends_with("pacemakerd"))
+    // It is a link to Relevo or, in the rpm packages, a script that runs one.
+    program.is_some_and(|program| {
+        !program.ends_with("pacemakerd")
+            || std::fs::read_to_string(program).is_ok_and(|script| script.contains("/usr/libexec/relevo/"))
+    })
 }
 
 /// The findings of `--resources`. They include corosync.conf, unless another cluster's CIB is being checked.
