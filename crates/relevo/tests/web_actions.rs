@@ -99,6 +99,16 @@ fn a_cluster_is_created_in_the_web_ui_alone() {
 }
 
 #[test]
+fn the_first_page_creates_the_same_pair_as_the_command() {
+    let Some(scripts) = scripts() else { return };
+    let Some(c) = new_hosts("page-first", 2) else { return };
+    c.browse(&scripts, "first-page.mjs");
+    assert_eq!(c.holders().len(), 1, "{}", c.state());
+    c.ok("nodo2", "grep 'wait_for_all: 0' /etc/corosync/corosync.conf");
+    assert!(c.ok("nodo2", "relevo vip add 172.31.0.100 --nodes nodo1,nodo2").contains("nothing to change"));
+}
+
+#[test]
 fn actions_do_what_they_say() {
     let Some(scripts) = scripts() else { return };
     let Some(c) = cluster("page-act", 2) else { return };

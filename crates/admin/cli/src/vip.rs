@@ -2,19 +2,18 @@
 
 use std::path::Path;
 
-use admin::cluster::conf;
-use admin::remote::ssh::Ssh;
-use admin::{ForceFlag, host, reports};
+use admin::{ForceFlag, reports};
 use base::ExitCode;
 use pcs::context::Context;
 use pcs::report::{Failure, Outcome};
 use pcs::standalone;
 use serde_json::json;
 use vip::keepalived::{self, Takeover};
-use vip::{CheckOptions, Plan, Request, Role};
+use vip::{CheckOptions, Detail, Plan, Request, Role};
 
 use crate::call::UsageError;
 use crate::definition::{Command, Form, JSON, Opt, YES};
+use crate::vip_nodes::{connect, member_name};
 use crate::{Call, Exit, out_json};
 
 const NODES: Opt =
@@ -65,6 +64,7 @@ const FAST: Opt =
 const FORCE: Opt =
     Opt::flag("force", "Continue despite a failing check, an address in use, or a refused directive");
 const DRY_RUN: Opt = Opt::flag("dry-run", "Only run the checks and print the commands");
+const VERBOSE: Opt = Opt::flag("verbose", "Show the equivalent pcs commands");
 
 const PER_CHECK: [Opt; 5] = [INTERVAL, TIMEOUT, FALL, RISE, USER];
 const NOTIFY: [(Role, Opt); 4] = [
@@ -113,6 +113,7 @@ pub(crate) const COMMAND: Command = Command {
                 FAST,
                 FORCE,
                 DRY_RUN,
+                VERBOSE,
                 YES,
             ],
             run: run_add,
@@ -136,7 +137,7 @@ pub(crate) const COMMAND: Command = Command {
             about: Some("Remove a virtual IP with all its addresses"),
             examples: &["remove 192.0.2.10"],
             options: &[YES],
-            run: |call| run(|context| remove(context, call.operand())),
+            run: |call| run(|context| remove(context, call)),
         },
         Form {
             usage: "config",
@@ -168,7 +169,7 @@ Add addresses that move together, or change them
 
 An ADDRESS is IP[/PREFIX][@INTERFACE[:LABEL]]. It leaves a node whose interface, service or check fails.
 
-'add' inspects all nodes, prints the pcs commands and runs them after confirmation. If a step fails,
+'add' inspects all nodes, prints its plan and runs it after confirmation. If a step fails,
 the earlier ones are undone. To change a virtual IP, repeat the whole command with other options.
 
 --check, --require, --track-interface and --route may be repeated. --interval, --timeout, --fall, --rise
@@ -181,7 +182,12 @@ reports! {
             "No option precedes the last check, so a single value applies to all checks, and several go first to each --check and \
              then to each --require. To give the last check its own options, give an earlier check one too"
         ),
-        Confirm = Other("These commands change the configuration of all nodes"),
+        ReadDifferently { option: &'static str } = Other(
+            "--{option} applies only to the check that it follows. Relevo 0.2 applied a single value to all checks, and several \
+             first to each --check and then to each --require. To be unambiguous, give every check its own --{option}, and each \
+             --check before any --require"
+        ),
+        Confirm = Other("This changes the configuration of all nodes"),
     }
 }
 
@@ -233,8 +239,26 @@ enum Binding {
     Common,
     /// All options follow the last of several checks. Scripts have this form from `relevo vip config` of release 0.2.
     Trailing,
-    /// In the order of [`Request::interval`].
-    Own(Vec<CheckOptions>),
+    Own {
+        /// In the order of [`Request::interval`].
+        options: Vec<CheckOptions>,
+        ambiguous: Vec<Opt>,
+    },
+}
+
+/// The options that release 0.2 gave to other checks, because it ignored their position. A script may rely on that.
+fn read_differently(call: &Call, common: &Call, checks: &[Call]) -> Vec<Opt> {
+    let was_accepted = |option| [0, 1, checks.len()].contains(&call.values(option).len());
+    if !PER_CHECK.into_iter().all(was_accepted) {
+        return Vec::new();
+    }
+
+    let differs = |option: &Opt| {
+        let earlier = call.values(*option).into_iter().cycle();
+        let present = checks.iter().map(|check| check.value(*option).or(common.value(*option)));
+        present.zip(earlier).any(|(present, earlier)| present != Some(earlier))
+    };
+    PER_CHECK.into_iter().filter(differs).collect()
 }
 
 fn binding(call: &Call) -> Result<Binding, UsageError> {
@@ -251,13 +275,14 @@ fn binding(call: &Call) -> Result<Binding, UsageError> {
     }
 
     checks.sort_by_key(|part| part.has(REQUIRE));
-    checks.iter().map(|part| check_options([&common, part])).collect::<Result<_, _>>().map(Binding::Own)
+    let options = checks.iter().map(|part| check_options([&common, part])).collect::<Result<_, _>>()?;
+    Ok(Binding::Own { options, ambiguous: read_differently(call, &common, &checks) })
 }
 
 fn run_add(call: &Call) -> Exit {
     let binding = binding(call)?;
     let none = Call::default();
-    let shared = if matches!(binding, Binding::Own(_)) { &none } else { call };
+    let shared = if matches!(binding, Binding::Own { .. }) { &none } else { call };
 
     let mut request = Request {
         addresses: call.operands.clone(),
@@ -288,12 +313,25 @@ fn run_add(call: &Call) -> Exit {
         match binding {
             Binding::Common => {}
             Binding::Trailing => context.env().warn(VipReport::SharedOptions),
-            Binding::Own(options) => request.set_check_options(options)?,
+            Binding::Own { options, ambiguous } => {
+                for option in ambiguous {
+                    context.env().warn(VipReport::ReadDifferently { option: option.long });
+                }
+                request.set_check_options(options)?;
+            }
         }
         request.validate()?;
-        connect(context, &request.nodes, !call.has(DRY_RUN))?;
+
+        let names = connect(context, &request.nodes, !call.has(DRY_RUN))?;
+        if let Some(preferred) = &mut request.prefer {
+            let given = request.nodes.iter().zip(&names).find(|(host, _)| *host == preferred);
+            *preferred = given.map_or_else(|| member_name(context, preferred), |(_, name)| name.clone());
+        }
+        request.nodes = names;
+
         let plan = vip::plan(&mut forced_env(context, call), &request)?;
-        execute(context, call, &plan)
+        let detail = if call.has(VERBOSE) { Detail::Commands } else { Detail::Brief };
+        execute(context, call, &plan, detail)
     })
 }
 
@@ -301,7 +339,7 @@ fn run_convert(call: &Call) -> Exit {
     run(|context| {
         connect(context, &[], !call.has(DRY_RUN))?;
         let plan = vip::plan_conversion(&mut forced_env(context, call))?;
-        execute(context, call, &plan)
+        execute(context, call, &plan, Detail::Commands)
     })
 }
 
@@ -337,8 +375,8 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String]) -> Outcome {
         return Ok(());
     }
 
-    connect(context, nodes, !call.has(DRY_RUN))?;
-    let takeover = Takeover::inspect(&mut forced_env(context, call), file, &translation, nodes)?;
+    let nodes = connect(context, nodes, !call.has(DRY_RUN))?;
+    let takeover = Takeover::inspect(&mut forced_env(context, call), file, &translation, &nodes)?;
     for request in &takeover.requests {
         context.output(if call.has(APPLY) { request.shown_command() } else { request.command() });
     }
@@ -350,15 +388,18 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String]) -> Outcome {
     let advice =
         translation.findings.iter().find(|one| matches!(one.outcome, keepalived::Outcome::Advice(_)));
     plan.notes.extend(advice.map(ToString::to_string));
-    execute(context, call, &plan)
+    execute(context, call, &plan, Detail::Commands)
 }
 
-fn remove(context: &mut Context<'_>, name: &str) -> Outcome {
+fn remove(context: &mut Context<'_>, call: &Call) -> Outcome {
+    if call.has(YES) {
+        context.options.give("--yes", "");
+    }
     if cib_model::vip::all(&context.load()?).iter().any(|vip| Request::of(vip).is_fast) {
         // The other nodes are needed only to restore the token timeout, and the operation warns if it cannot.
         let _ = connect(context, &[], false);
     }
-    Ok(vip::remove(&mut context.env(), name)?)
+    Ok(vip::remove(&mut context.env(), call.operand())?)
 }
 
 fn config(context: &mut Context<'_>) -> Outcome {
@@ -382,14 +423,14 @@ fn forced_env<'a>(context: &'a mut Context<'_>, call: &Call) -> admin::Env<'a> {
     env
 }
 
-fn execute(context: &mut Context<'_>, call: &Call, plan: &Plan) -> Outcome {
+fn execute(context: &mut Context<'_>, call: &Call, plan: &Plan, detail: Detail) -> Outcome {
     let yes = call.has(YES);
     if plan.steps.is_empty() {
         context.output("There is nothing to change.");
         return list(context, &plan.ids);
     }
     // Each step is printed again when it runs.
-    if call.has(DRY_RUN) || !yes {
+    if call.has(DRY_RUN) || !yes && detail == Detail::Commands {
         context.output("Plan:");
         for step in &plan.steps {
             context.output(format!("  {step}"));
@@ -399,38 +440,8 @@ fn execute(context: &mut Context<'_>, call: &Call, plan: &Plan) -> Outcome {
     if call.has(DRY_RUN) || !(yes || context.env().confirm(VipReport::Confirm)?) {
         return Ok(());
     }
-    vip::apply(&mut context.env(), plan)?;
+    vip::apply(&mut context.env(), plan, detail)?;
     list(context, &plan.ids)
-}
-
-/// Uses pcsd if all nodes are authenticated, or else SSH if it needs no password, or else asks for the password of pcsd.
-fn connect(context: &mut Context<'_>, new_nodes: &[String], may_ask: bool) -> Outcome {
-    standalone::require_root()?;
-    context.need_live()?;
-
-    let conf = conf::read_lossy(&context.paths);
-    let nodes = conf.as_ref().map_or_else(|| new_nodes.to_vec(), |conf| conf.node_labels());
-    let known = host::known(&context.paths)?;
-    if nodes.iter().all(|node| known.hosts.contains_key(node)) {
-        return Ok(());
-    }
-    let ssh = if conf.is_some() { Ssh::of_cluster(conf.as_ref()) } else { Ssh::of_hosts(&nodes) };
-    let cib = conf.as_ref().and_then(|_| context.load().ok());
-    let mut online =
-        nodes.iter().filter(|node| cib.as_ref().is_none_or(|cib| cib_model::status::is_member(cib, node)));
-    let Some((node, cause)) = online.find_map(|node| Some((node, ssh.login_failure(node)?))) else {
-        context.paths.ssh = Some(ssh);
-        return Ok(());
-    };
-    let problem = format!("{node} cannot be reached over SSH ({cause}), and pcsd is not authenticated");
-    if context.sink.is_for_people() && may_ask {
-        context.info(problem);
-        return standalone::authenticate(context, &nodes);
-    }
-    Err(Failure::error(format!(
-        "{problem}. Run 'ssh-copy-id root@{node}' or 'pcs host auth {}'",
-        nodes.join(" ")
-    )))
 }
 
 /// Lists the virtual IPs with these ids, or all.

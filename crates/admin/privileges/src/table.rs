@@ -179,10 +179,10 @@ pub static TABLE: &[Rule] = &[
     Rule {
         commands: "cluster destroy, cluster destroy ..., cluster node, cluster node ..., cluster sync, cluster sync ...",
         remote: "cluster_add_nodes cluster_destroy relevo_qnetd_ensure relevo_survey relevo_vip_node relevo_vip_survey
-            relevo_maintenance set_corosync_conf",
+            relevo_maintenance relevo_network set_corosync_conf",
         files: "corosync_conf",
         api: "cluster.add_nodes cluster.remove_nodes cluster.rename",
-        actions: "destroy node-add node-remove protect setup vip vip-update",
+        actions: "destroy node-add node-remove protect setup vip vip-setup vip-update",
         ..rule(Privilege::ChangeMembership)
     },
     // Without the settings file every member of haclient can grant permissions, so removing it belongs here too.

@@ -24,6 +24,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 reports! {
     enum ApplyReport {
+        Progress { activity: &'static str } = Other("{activity}..."),
         Unhealthy { node: String, problem: String } = Other("{node}: {problem}"),
         NotStarted { id: String, reason: String } = Other("{id} has not started: {reason}"),
         NeedsKeepalived { problem: String } = Other("Without keepalived, this happens on all nodes: {problem}. Change or remove that script"),
@@ -35,6 +36,15 @@ reports! {
     }
 }
 
+/// How the steps are announced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Detail {
+    /// Only those that take time, in plain words.
+    Brief,
+    /// Each by its command.
+    Commands,
+}
+
 /// Consecutive edits, or one other step.
 fn batches(steps: &[Step]) -> impl Iterator<Item = &[Step]> {
     steps.chunk_by(|one, next| one.edit().and(next.edit()).is_some())
@@ -42,7 +52,7 @@ fn batches(steps: &[Step]) -> impl Iterator<Item = &[Step]> {
 
 /// # Errors
 /// If a step fails. The earlier ones are then undone, unless the addresses work already.
-pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<(), Error> {
+pub fn apply(env: &mut Env<'_>, plan: &Plan, detail: Detail) -> Result<(), Error> {
     // Undoing must never destroy a cluster that someone else has created.
     if matches!(plan.steps.first(), Some(Step::SetUpCluster(_))) && env.paths.corosync_conf.exists() {
         return Err(Error::failed(EditReport::Outdated));
@@ -54,7 +64,7 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<(), Error> {
     });
     let (reversible, rest) = plan.steps.split_at(verified.map_or(0, |index| index + 1));
     let mut begun = Vec::new();
-    if let Err(error) = run_all(env, reversible, &mut begun) {
+    if let Err(error) = run_all(env, reversible, detail, &mut begun) {
         env.fail(error.into_reports());
         env.info(ProcedureReport::Undoing);
         let mut is_undone = true;
@@ -70,7 +80,10 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<(), Error> {
         }));
     }
 
-    if let Err(error) = run_all(env, rest, &mut begun) {
+    if plan.steps.iter().any(|step| matches!(step, Step::SetUpCluster(_) | Step::StartCluster)) {
+        new_cluster::authenticate(env);
+    }
+    if let Err(error) = run_all(env, rest, detail, &mut begun) {
         env.fail(error.into_reports());
         return Err(Error::failed(ApplyReport::Unfinished));
     }
@@ -91,11 +104,16 @@ pub(super) enum Begun<'a> {
 pub(super) fn run_all<'a>(
     env: &mut Env<'_>,
     steps: &'a [Step],
+    detail: Detail,
     begun: &mut Vec<Begun<'a>>,
 ) -> Result<(), Error> {
     for batch in batches(steps) {
         for step in batch {
-            env.info(ProcedureReport::Running { command: step.to_string() });
+            if detail == Detail::Commands {
+                env.info(ProcedureReport::Running { command: step.to_string() });
+            } else if let Some(activity) = step.progress() {
+                env.info(ApplyReport::Progress { activity });
+            }
         }
 
         if let [step] = batch

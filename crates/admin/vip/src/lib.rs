@@ -23,7 +23,7 @@ pub mod survey;
 mod tests;
 
 pub use agents::vip_notify::Role;
-pub use apply::apply;
+pub use apply::{Detail, apply};
 pub use manage::{VirtualIp, list, move_to, remove};
 pub use plan::{Plan, plan, plan_conversion};
 pub use request::{CheckOptions, Millis, Request};

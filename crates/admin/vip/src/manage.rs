@@ -5,13 +5,13 @@ use std::net::IpAddr;
 use admin::cluster::conf;
 use admin::procedure::{attempt, without};
 use admin::resource::{self, Delete, MoveAutoclean, State};
-use admin::{Env, Error, property, reports};
+use admin::{Env, Error, ForceFlag, Report, property, reports};
 use cib_model::resource::Resource;
 use cib_model::vip::{self, CheckResult, Level, Part};
 use cib_model::{constraint, nodes, status};
 use xml::Document;
 
-use super::apply::{is_detail, run_all};
+use super::apply::{Detail, is_detail, run_all};
 use super::{Request, SETTLE, fast, layout};
 
 reports! {
@@ -22,7 +22,9 @@ reports! {
         Preferred { node: String } = Other("The address would return to {node}, which it prefers. Repeat 'relevo vip add' with another --prefer, or none"),
         Maintenance = Other("The cluster is in maintenance mode, so it starts and stops nothing. To end that: pcs property set maintenance-mode=false"),
         StillFast = Other("The fast token timeout still applies. To end it: {}", ::status::Remedy::ResetTokenTimeout),
-        Removed { ids: String } = Other("Removed {ids}"),
+        RemovesAll { id: String, addresses: String, advice: String } = Other("This removes all addresses of {id}: {addresses}{advice}"),
+        Removed { id: String, addresses: String } = Other("Removed {id} ({addresses})"),
+        RemovedRest { ids: String } = Other("Removed {ids}"),
         ServiceKept { id: String } = Other("The cluster still runs {id}. To stop and remove it: pcs resource delete {id}"),
     }
 }
@@ -55,9 +57,13 @@ pub(super) fn with_unit<'a>(cib: &'a Document, unit: &str) -> Option<Resource<'a
     Resource::all(cib).find(|resource| resource.agent().kind.trim_end_matches(".service") == unit)
 }
 
+fn ip_of(address: &str) -> Option<IpAddr> {
+    address.split(['/', '@']).next()?.parse().ok()
+}
+
 /// The id of the virtual IP with this id or address, and its parts unless it is a plain IPaddr2 resource.
 fn find<'a>(cib: &'a Document, name: &str) -> Result<(&'a str, Option<vip::VirtualIp<'a>>), Error> {
-    let ip = name.split(['/', '@']).next().and_then(|text| text.parse().ok());
+    let ip = ip_of(name);
     let is_meant = |(resource, own): &(Resource<'_>, IpAddr)| resource.id() == name || Some(*own) == ip;
 
     if let Some(vip) =
@@ -226,6 +232,26 @@ pub fn move_to(env: &mut Env<'_>, name: &str, node: Option<&str>) -> Result<Stri
     Ok(id.into())
 }
 
+fn listed<'a>(addresses: impl Iterator<Item = (Resource<'a>, IpAddr)>) -> String {
+    addresses.map(|(_, ip)| ip.to_string()).collect::<Vec<_>>().join(", ")
+}
+
+/// Whether to remove a virtual IP that may have more addresses than the named one. A script cannot be asked, and goes on.
+fn is_removal_confirmed(env: &mut Env<'_>, vip: &vip::VirtualIp<'_>, name: &str) -> bool {
+    if vip.addresses().count() < 2 || env.force.has(ForceFlag::Confirm) {
+        return true;
+    }
+
+    let mut advice = String::new();
+    if let Some(ip) = ip_of(name) {
+        let mut rest = Request::of(vip);
+        rest.addresses.retain(|address| ip_of(address) != Some(ip));
+        advice = format!("\nTo remove only {ip}, run instead:\n  {}", rest.shown_command());
+    }
+    let risk = ManageReport::RemovesAll { id: vip.id.into(), addresses: listed(vip.addresses()), advice };
+    env.reporter.confirm(&Report::warning(risk)).unwrap_or(true)
+}
+
 /// Removes a virtual IP with all its addresses and other parts, or what is left of one. Its service may have other clients,
 /// and keeps running.
 ///
@@ -237,12 +263,15 @@ pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
         Err(_) if !layout::exclusive_parts(&cib, name).is_empty() => (name, None),
         found => found?,
     };
+    if vip.as_ref().is_some_and(|vip| !is_removal_confirmed(env, vip, name)) {
+        return Ok(());
+    }
 
     if env.store.is_live() {
         require_no_maintenance(&cib)?;
         // This is first because only the address remembers the earlier timeout.
         let restore = vip.as_ref().and_then(|vip| fast::end(&cib, conf::read_lossy(env.paths).as_ref(), vip));
-        if !attempt(env, |env| run_all(env, restore.as_slice(), &mut Vec::new())) {
+        if !attempt(env, |env| run_all(env, restore.as_slice(), Detail::Commands, &mut Vec::new())) {
             env.warn(ManageReport::StillFast);
         }
     }
@@ -254,7 +283,14 @@ pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
     }
     let request = Delete { ids, ..Delete::default() };
     without(env, is_detail, |env| resource::delete(env, &request))?;
-    env.info(ManageReport::Removed { ids: request.ids.join(", ") });
+
+    let addresses =
+        listed(addresses(&cib).filter(|(resource, _)| request.ids.iter().any(|id| id == resource.id())));
+    if addresses.is_empty() {
+        env.info(ManageReport::RemovedRest { ids: request.ids.join(", ") });
+    } else {
+        env.info(ManageReport::Removed { id: id.into(), addresses });
+    }
 
     if let Some(service) = vip.and_then(|vip| with_unit(&cib, vip.unit()?)) {
         env.info(ManageReport::ServiceKept { id: service.id().into() });

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use admin::cluster::{self, NewNode, conf};
+use admin::host::{self, firewall, network};
 use admin::procedure::{self, Goal};
 use admin::remote::{self, Host};
 use admin::{Env, Error, Report, daemon_calls, reports};
@@ -26,6 +27,18 @@ reports! {
         Missing { node: String, ports: String } = Other(
             "{node} has not joined this node's cluster. Allow {ports} between the nodes, in their firewalls and in the network"
         ),
+        Leased { node: String, ip: String } = Other(
+            "{node} has its address {ip} from a lease, and would leave the cluster if that changed. Reserve the address, or \
+             configure it statically"
+        ),
+        PortClosed { node: String, commands: Vec<String> } = Other(
+            "TCP port {} of {node} is closed, but pcs and 'relevo doctor' need it. Run there:{}", remote::PORT, firewall::shown(commands)
+        ),
+        PortFiltered { node: String } = Other(
+            "TCP port {} of {node} cannot be reached, but pcs and 'relevo doctor' need it. No firewall was found on that host, \
+             so check those of the network", remote::PORT
+        ),
+        NotAuthenticated = Other("The nodes could not exchange their tokens for pcs. Run 'pcs cluster auth'"),
         LinkDown { link: u8, node: String } = Other(
             "Corosync's link {link} to {node} does not work, so the cluster depends on the other one. Allow UDP port {} between the nodes",
             FIRST_PORT + usize::from(*link)
@@ -48,13 +61,18 @@ pub(super) fn verify(env: &mut Env<'_>) -> Result<(), Error> {
         timeout_s: MEMBERSHIP_TIMEOUT_S,
         settle_s: 0,
     };
-    procedure::verify(env, &goal, |env| {
+    let hosts = host::find_all(env.paths, &conf.node_labels())?;
+    let formed = procedure::verify(env, &goal, |env| {
         let cib = env.load()?;
         match conf.node_labels().into_iter().find(|node| !status::is_member(&cib, node)) {
             Some(node) => Err(Error::failed(FormationReport::Missing { node, ports: ports.clone() }).into()),
             None => Ok(()),
         }
-    })?;
+    });
+    if formed.is_err() {
+        firewall::advise(env, &hosts, &conf)?;
+        return formed;
+    }
 
     let links_work = |_: &mut Env<'_>| {
         for node in conf.nodes() {
@@ -68,10 +86,17 @@ pub(super) fn verify(env: &mut Env<'_>) -> Result<(), Error> {
         }
         Ok(())
     };
-    if !has_one_link {
-        procedure::attempt(env, |env| procedure::wait(env, LINK_TIMEOUT_S, 0, links_work));
+    if !has_one_link && !procedure::attempt(env, |env| procedure::wait(env, LINK_TIMEOUT_S, 0, links_work)) {
+        firewall::advise(env, &hosts, &conf)?;
     }
     Ok(())
+}
+
+/// After a setup over SSH, lets pcs, `relevo doctor` and the web UI reach all nodes. The cluster works without that.
+pub(super) fn authenticate(env: &mut Env<'_>) {
+    if env.paths.ssh.is_some() && !procedure::attempt(env, host::auth_over_ssh) {
+        env.warn(FormationReport::NotAuthenticated);
+    }
 }
 
 /// Whether nobody has configured a resource, or decided about fencing.
@@ -95,10 +120,12 @@ pub(super) fn is_unfinished(env: &Env<'_>, live: Option<&Document>) -> bool {
 
 /// The addresses of the nodes on each link: those of their names, and those in the network of a virtual IP. With only the
 /// first, its failure would give the address to two nodes that can still reach each other.
-fn links(hosts: &[Host], surveys: &[(String, Survey)]) -> Vec<Vec<IpAddr>> {
-    // Debian resolves a host's own name to a loopback address.
-    let resolve = |host: &Host| {
-        sys::names::address(&host.address).ok()?.into_iter().filter(|ip| !ip.is_loopback()).min()
+fn links(hosts: &[Host], local: &str, surveys: &[(String, Survey)]) -> Vec<Vec<IpAddr>> {
+    let named = |host: &Host| network::resolve(&host.address).first().copied();
+    let resolve = |host: &Host| match named(host) {
+        // Debian resolves a host's own name to a loopback address.
+        None if host.name == local => network::source_address(hosts.iter().find_map(named)?),
+        found => found,
     };
     let mut links = Vec::from_iter(hosts.iter().map(resolve).collect::<Option<Vec<_>>>());
 
@@ -120,12 +147,56 @@ fn links(hosts: &[Host], surveys: &[(String, Survey)]) -> Vec<Vec<IpAddr>> {
     links
 }
 
-pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey)]) -> Result<Step, Error> {
-    if surveys.iter().all(|(_, survey)| survey.host_name != remote::ssh::host_name()) {
-        return Err(Error::failed(PlanReport::NoCluster));
-    }
+/// Warns of leased addresses, and of nodes whose pcsd cannot be reached. `without_pcsd` are those on which it is not running.
+fn check_networks(
+    env: &mut Env<'_>,
+    hosts: &[Host],
+    local: &str,
+    links: &[Vec<IpAddr>],
+    without_pcsd: &[String],
+) -> Result<(), Error> {
+    let Some(first_link) = links.first() else { return Ok(()) };
+    let nodes = || hosts.iter().zip(first_link);
+    let own_address = nodes().find(|(host, _)| host.name == local).map(|(_, ip)| *ip);
+    let question = network::Question { peers: links.concat(), probe: own_address };
+    let networks = network::ask(env, hosts, &question)?;
 
-    let links = links(hosts, surveys);
+    for (host, ip) in nodes() {
+        let Some(network) = networks.get(&host.name) else { continue };
+        let node = host.name.clone();
+        for ip in network.leased.iter().filter(|ip| question.peers.contains(ip)) {
+            env.warn(FormationReport::Leased { node: node.clone(), ip: ip.to_string() });
+        }
+
+        let is_reachable = if node == local {
+            networks.values().all(|other| !other.has_probe_failed)
+        } else {
+            env.paths.ssh.is_none() || network::reaches_pcsd(*ip)
+        };
+        if is_reachable || host.port != remote::PORT {
+            continue;
+        }
+
+        let mut commands = network.firewall.clone();
+        if without_pcsd.contains(&node) {
+            commands.push("systemctl enable --now pcsd".into());
+        }
+        if commands.is_empty() {
+            env.warn(FormationReport::PortFiltered { node });
+        } else {
+            env.warn(FormationReport::PortClosed { node, commands });
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey)]) -> Result<Step, Error> {
+    let Some((local, _)) = surveys.iter().find(|(_, survey)| survey.host_name == remote::ssh::host_name())
+    else {
+        return Err(Error::failed(PlanReport::NoCluster));
+    };
+
+    let links = links(hosts, local, surveys);
     let mut plan = cluster::Plan { name: NAME.into(), ..Default::default() };
     for (at, host) in hosts.iter().enumerate() {
         let mut addresses: Vec<String> =
@@ -140,8 +211,15 @@ pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey
     }
 
     let mut issues = plan.check();
+    let mut without_pcsd = Vec::new();
     for (name, state) in cluster::hosts::query(env, hosts, &mut issues)? {
         issues.0.extend(cluster::hosts::in_use(&name, &state).map(Report::new));
+        if state["services"]["pcsd"]["running"] == false {
+            without_pcsd.push(name);
+        }
     }
-    env.settle(issues).map(|()| Step::SetUpCluster(Box::new(plan)))
+    env.settle(issues)?;
+
+    check_networks(env, hosts, local, &links, &without_pcsd)?;
+    Ok(Step::SetUpCluster(Box::new(plan)))
 }

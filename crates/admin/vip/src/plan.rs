@@ -23,8 +23,8 @@ use super::request::{Address, TimedCheck, Wanted, is_gateway, shown};
 use super::survey::{self, Problem, Question, Survey};
 use super::{Request, Role, Step, conversion, fast, new_cluster};
 
-const NO_FENCING: &str = "This cluster has no fencing. If the nodes lose contact with each other, or one hangs, two of them can \
-    hold the address until contact returns. Do not add shared storage or a database before you have run 'relevo protect'.";
+const NO_FENCING: &str = "The cluster has no fencing, so nodes that lose contact can both hold the address. Run \
+    'relevo protect' before you add a database or shared storage.";
 const STARTS_ALONE: &str = "With wait_for_all=0, a node that boots while its peer is down takes the address after at most \
     dc-deadtime (20 s). 'relevo protect' reverts this.";
 const WAITS_FOR_ALL: &str = "wait_for_all stays on, so a node that boots while its peer is down does not take the address. To \
@@ -40,6 +40,10 @@ reports! {
         WiderNetwork { node: String, ip: String, prefix: u8, own: u8 } = Other(
             "{node} is in a /{own} network. While it holds {ip}/{prefix}, it bypasses its router for the rest of that /{prefix}, \
              so clients there cannot reach any of its addresses. Unless they are on the same link, use {ip}/{own}"
+        ),
+        Networkd { node: String, file: String } = Other(
+            "systemd-networkd on {node} removes virtual IPs whenever it reconfigures their interface. Run there as root:\n  {}",
+            sys::networkd::remedy(file)
         ),
         NoDevices = Other(
             "Fencing is enabled but there is no fence device, so no resource can start. Set it up with 'relevo protect', or \
@@ -66,7 +70,7 @@ pub struct Plan {
     pub ids: Vec<String>,
     /// Empty if everything exists already.
     pub steps: Vec<Step>,
-    /// What the user should know before agreeing.
+    /// What the steps do, and what the user should know before agreeing, in plain sentences.
     pub notes: Vec<String>,
 }
 
@@ -264,6 +268,7 @@ impl Planner {
             self.judge_checks_after_adoption();
         }
 
+        self.notes.extend(address_changes(&layout, existing.as_ref()));
         if let Some(existing) = existing.as_ref().filter(|vip| !vip.is_legacy) {
             self.notes
                 .push(format!("This replaces the definition: {}", Request::of(existing).shown_command()));
@@ -341,7 +346,9 @@ impl Planner {
                 }
             }
         }
+    }
 
+    fn note_wait_for_all(&mut self) {
         let waits = self.conf.as_ref().is_some_and(|conf| {
             conf.value_in("quorum", "wait_for_all").or(conf.value_in("quorum", "two_node")) == Some("1")
         });
@@ -388,6 +395,9 @@ impl Planner {
         for (node, survey) in surveys {
             if !survey.has_notify_agent && (!wanted.request.notify.is_empty() || !self.handover.is_empty()) {
                 issues.push(Report::new(PlanReport::Outdated { node: node.clone() }));
+            }
+            for file in &survey.networkd_files {
+                issues.push(Report::warning(PlanReport::Networkd { node: node.clone(), file: file.clone() }));
             }
             for problem in &survey.problems {
                 let report = PlanReport::OnNode { node: node.clone(), problem: problem.to_string() };
@@ -480,6 +490,7 @@ impl Planner {
     }
 
     pub fn finish(mut self) -> Plan {
+        self.note_wait_for_all();
         let Changes {
             preparation,
             new_checks,
@@ -536,8 +547,23 @@ impl Planner {
         if !self.has_fencing {
             self.notes.push(NO_FENCING.into());
         }
-        Plan { ids: self.ids, steps, notes: self.notes }
+        let notes = steps.iter().filter_map(Step::summary).chain(self.notes).collect();
+        Plan { ids: self.ids, steps, notes }
     }
+}
+
+/// A sentence for each address that is added or removed.
+fn address_changes(layout: &Layout<'_>, existing: Option<&VirtualIp<'_>>) -> Vec<String> {
+    let id = layout.id;
+    let before: Vec<IpAddr> = existing.iter().flat_map(|vip| vip.addresses()).map(|(_, ip)| ip).collect();
+    let after = || layout.places.iter().map(|placed| &placed.address);
+
+    let added = after().filter(|address| !before.contains(&address.ip));
+    let removed = before.iter().filter(|ip| after().all(|address| address.ip != **ip));
+    added
+        .map(|address| format!("Add the address {address} ({id})."))
+        .chain(removed.map(|ip| format!("Remove the address {ip} ({id}).")))
+        .collect()
 }
 
 /// The steps that make these edits, and wait for the resources that they start.

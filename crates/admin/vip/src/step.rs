@@ -53,6 +53,32 @@ pub enum Step {
 }
 
 impl Step {
+    /// A sentence for the plan, if the step concerns the whole cluster.
+    pub(super) fn summary(&self) -> Option<String> {
+        match self {
+            Step::SetUpCluster(plan) => {
+                let nodes: Vec<String> = plan
+                    .nodes
+                    .iter()
+                    .map(|node| format!("{} ({})", node.name, node.addresses.join(", ")))
+                    .collect();
+                Some(format!("Create a cluster of {}.", nodes.join(" and ")))
+            }
+            Step::StartCluster => Some("Start the cluster, whose setup was interrupted.".into()),
+            _ => None,
+        }
+    }
+
+    /// What a user waits for during the step, if it takes time.
+    pub(super) fn progress(&self) -> Option<&'static str> {
+        match self {
+            Step::SetUpCluster(_) | Step::StartCluster => Some("Starting the cluster"),
+            Step::AwaitChecks(_) => Some("Waiting for the checks"),
+            Step::AwaitStart(_) => Some("Waiting for the address"),
+            _ => None,
+        }
+    }
+
     pub(super) fn edit(&self) -> Option<&Edit> {
         match self {
             Step::Edit(edit) => Some(edit),

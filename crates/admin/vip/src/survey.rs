@@ -94,6 +94,9 @@ pub(super) struct Survey {
     #[serde(default)]
     pub has_notify_agent: bool,
     pub problems: Vec<Problem>,
+    /// The files of systemd-networkd that make it remove the addresses. Earlier releases do not report them.
+    #[serde(default)]
+    pub networkd_files: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -229,6 +232,13 @@ impl Survey {
             self.problems.extend(usable.err());
             self.places.push(place.ok());
         }
+
+        let used = links
+            .iter()
+            .filter(|link| self.places.iter().flatten().any(|place| place.interface == link.name));
+        self.networkd_files =
+            used.filter_map(|link| sys::networkd::forgetful("/".as_ref(), link.index)).collect();
+
         for name in &wanted.request.tracked {
             self.problems.extend(link_named(&links, name).and_then(require_running).err());
         }

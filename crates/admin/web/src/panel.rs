@@ -13,7 +13,7 @@ pub use parameters::{Agent, Parameter};
 use crate::actions::{Action, Override, Slot, SlotKind};
 use crate::components::act_named;
 use crate::language::say;
-use crate::{Effect, Form, Plan, View, Viewer};
+use crate::{Effect, Form, Language, Plan, View, Viewer};
 
 /// The most agents that are suggested for an unknown name.
 const SUGGESTIONS_MAX: usize = 12;
@@ -216,6 +216,33 @@ fn choice(name: &str, given: &str, options: &[(&str, String)]) -> Markup {
     }
 }
 
+fn password(l: Language) -> Markup {
+    html! {
+        label {
+            span { (l.say("Password of hacluster on the nodes", "Contraseña de hacluster en los nodos")) }
+            input name="password" type="password" autocomplete="off" required;
+        }
+    }
+}
+
+/// The form of an action that logs in to the nodes, as a part of a page. Such an action has no preview.
+pub(crate) fn embedded(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let action = panel.action;
+    html! {
+        form.fields id=(action.name) data-keep="" method="post" action="/manage/do" {
+            input type="hidden" name="do" value=(action.name);
+            input type="hidden" name="back" value=(view.address());
+            @for slot in action.slots() {
+                @if let Some(known) = field(slot.name) { (input(l, panel, slot, known, None)) }
+            }
+            (password(l))
+            p { (l.say(action.note.0, action.note.1)) }
+            div.acts { button.a.p name="step" value="go" { (action.title(l)) } }
+        }
+    }
+}
+
 /// The form with its preview.
 pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Snapshot>) -> Markup {
     let l = viewer.language;
@@ -261,12 +288,7 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                 @for (slot, known) in first { (input(l, panel, *slot, known, snapshot)) }
                 (parameters::render(l, panel, snapshot))
                 @if !needs_agent { @for (slot, known) in last { (input(l, panel, *slot, known, snapshot)) } }
-                @if !action.logs_in_to.is_empty() {
-                    label {
-                        span { (l.say("Password of hacluster on the nodes", "Contraseña de hacluster en los nodos")) }
-                        input name="password" type="password" autocomplete="off" required;
-                    }
-                }
+                @if !action.logs_in_to.is_empty() { (password(l)) }
                 div.outcome { (outcome(panel, view, viewer)) }
                 @if can_force {
                     label.check { input type="checkbox" name="force" value=(options); span { (l.say("Override the errors", "Forzar a pesar de los errores")) } }

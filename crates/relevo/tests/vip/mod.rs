@@ -5,6 +5,7 @@ mod hooks;
 mod migration;
 mod network;
 mod random;
+mod setup;
 mod web_server;
 
 use crate::common::ssh::{WITH_PASSWORD, machines_with_ssh};
@@ -319,6 +320,16 @@ fn bad_input_is_named_before_anything_changes() {
         let text = plan(options);
         assert!(text.contains(&format!("test a in a row, {required} apart")), "{options}: {text}");
         assert!(text.contains(&format!("test b in a row, {other} apart")), "{options}: {text}");
+    }
+
+    for (options, is_ambiguous) in [
+        ("--check 'test a' --fall 2 --check 'test b' --fall 5 --user root", true),
+        ("--require 'test a' --fall 2 --check 'test b' --fall 5", true),
+        ("--fall 2 --check 'test a' --fall 5 --check 'test b'", true),
+        ("--check 'test a' --fall 2 --require 'test b' --fall 5", false),
+        ("--rise 2 --check 'test a' --fall 2 --check 'test b' --fall 5", false),
+    ] {
+        assert_eq!(plan(options).contains("Relevo 0.2"), is_ambiguous, "{options}");
     }
 
     let conflict = || c.run("nodo1", "relevo doctor").1.contains("also answers for 172.31.0.100");

@@ -21,6 +21,7 @@ const READ_ONLY: &[&str] = &[
     "remote/get_sbd_config",
     "remote/pacemaker_node_status",
     "remote/qdevice_net_get_ca_certificate",
+    "remote/relevo_network",
     "remote/relevo_qnetd_clients",
     "remote/status",
 ];

@@ -27,6 +27,8 @@ mod report;
 pub mod responses;
 #[allow(clippy::disallowed_methods, reason = "only the client sends requests, and it handles a dry run")]
 pub mod ssh;
+#[allow(clippy::disallowed_methods, reason = "a login changes nothing")]
+mod sudo_login;
 mod transfer;
 
 pub use client::{Body, Call, CallEvent, Client, Reply, ReplyError};
@@ -38,5 +40,6 @@ pub use fan_out::{Replies, query, require_cluster_scope};
 pub use pcsd_client::PORT;
 pub use pcsd_client::known_hosts::{Host, KnownHosts};
 pub use report::{Remedy, RemoteReport, RequestReport, Step};
+pub use sudo_login::Administrator;
 pub use transfer::TransferReport;
 pub use transfer::{File, remove_file, send_files};

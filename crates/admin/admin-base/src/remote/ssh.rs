@@ -6,21 +6,26 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::process::{Command, Stdio};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use base::shell::quote;
 use corosync_conf::Section;
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
 
+use super::sudo_login::{self, Administrator, SudoLogin};
 use super::{Body, Call, Host, KnownHosts};
 
 /// The call that lists the clients of a quorum server.
 pub const QNETD_CLIENTS_CALL: &str = "relevo_qnetd_clients";
+/// The call that returns a new token of the host's pcsd. It exists only over SSH, where the caller is root.
+pub const TOKEN_CALL: &str = "relevo_token";
 /// The option that makes `pcsd` answer one request.
 pub const OPTION: &str = "call";
 /// Operations take a host with a token as authenticated. ssh authenticates by itself, so this one is never sent.
 const TOKEN: &str = "ssh";
-const CONNECT_TIMEOUT_S: u32 = 10;
+pub(super) const CLIENT_OPTIONS: [&str; 7] =
+    ["-T", "-o", "LogLevel=ERROR", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=15"];
 /// The exit status of a shell that cannot find a program.
 const NOT_FOUND: i32 = 127;
 
@@ -74,6 +79,27 @@ pub(super) enum Failure {
     Unsupported,
 }
 
+/// The results of [`Ssh::log_in`] by address, so that a process asks for each password once. `None` is root's own login.
+fn logins() -> MutexGuard<'static, BTreeMap<String, Option<SudoLogin>>> {
+    static LOGINS: Mutex<BTreeMap<String, Option<SudoLogin>>> = Mutex::new(BTreeMap::new());
+    LOGINS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The `StrictHostKeyChecking` in the output of `ssh -G`. Its default would ask, which a procedure cannot do, so that accepts
+/// a new key.
+pub fn host_key_policy(settings: &str) -> &str {
+    match settings.lines().find_map(|line| line.strip_prefix("stricthostkeychecking ")) {
+        Some("ask") => "accept-new",
+        configured => configured.unwrap_or("yes"),
+    }
+}
+
+fn is_own(address: &str) -> bool {
+    let Ok(ip) = address.parse::<IpAddr>() else { return false };
+    let own = sys::rtnl::Rtnl::open().and_then(|mut rtnl| rtnl.addresses());
+    own.is_ok_and(|own| own.iter().any(|own| own.ip == ip))
+}
+
 /// The name of this host.
 pub fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
@@ -86,8 +112,6 @@ fn short(name: &str) -> String {
 /// The name under which corosync.conf lists this host.
 fn local_node(conf: &Section) -> Option<&str> {
     let host = host_name();
-    let own = sys::rtnl::Rtnl::open().and_then(|mut rtnl| rtnl.addresses()).unwrap_or_default();
-    let is_own = |address: &str| address.parse::<IpAddr>().is_ok_and(|ip| own.iter().any(|own| own.ip == ip));
     let by_address = conf.nodes().find(|node| node.addresses().any(|(_, address)| is_own(address)));
     let by_name = || conf.nodes().find(|node| node.label() == Some(&host));
     let by_short_name =
@@ -118,7 +142,12 @@ impl Ssh {
     pub fn of_hosts(names: &[String]) -> Ssh {
         let host = host_name();
         let by_short_name = || names.iter().find(|name| short(name) == short(&host));
-        let local = names.iter().find(|name| **name == host).or_else(by_short_name).unwrap_or(&host).clone();
+        let local = names
+            .iter()
+            .find(|name| **name == host || is_own(name))
+            .or_else(by_short_name)
+            .unwrap_or(&host)
+            .clone();
         Ssh {
             local,
             addresses: names.iter().map(|name| (name.clone(), name.clone())).collect(),
@@ -126,12 +155,41 @@ impl Ssh {
         }
     }
 
-    /// Why a login without a password fails, if it does.
-    pub fn login_failure(&self, host: &str) -> Option<String> {
-        match self.command(host, "true", Prompts::Never).output() {
-            Ok(output) if output.status.success() => None,
-            Ok(output) => Some(String::from_utf8_lossy(&output.stderr).trim().into()),
-            Err(error) => Some(Failure::Start(error).to_string()),
+    /// Finds a login for the later commands on a host: that of root, or else that of the user who has run sudo.
+    ///
+    /// # Errors
+    /// The message of ssh or sudo, if neither login works.
+    pub fn log_in(&self, host: &str, prompts: Prompts) -> Result<(), String> {
+        let address = self.address(host);
+        if logins().contains_key(address) {
+            return Ok(());
+        }
+
+        let login = match sudo_login::run(&mut self.command(host, "true", Prompts::Never), "") {
+            Ok(_) => None,
+            Err(refusal) => {
+                Some(SudoLogin::open(Administrator::of_process().ok_or(refusal)?, address, prompts)?)
+            }
+        };
+        logins().insert(address.into(), login);
+        Ok(())
+    }
+
+    /// What the input of a command must begin with after [`Ssh::log_in`]: the password of sudo, if the host needs one.
+    pub fn input(&self, host: &str) -> String {
+        logins().get(self.address(host)).and_then(Option::as_ref).map(SudoLogin::input).unwrap_or_default()
+    }
+
+    pub fn address<'a>(&'a self, host: &'a str) -> &'a str {
+        self.addresses.get(host).map_or(host, String::as_str)
+    }
+
+    pub fn rename(&mut self, host: &str, name: &str) {
+        if let Some(address) = self.addresses.remove(host) {
+            self.addresses.insert(name.into(), address);
+        }
+        if self.local == host {
+            self.local = name.into();
         }
     }
 
@@ -162,10 +220,13 @@ impl Ssh {
             command.args(["-c", script]);
             return command;
         }
+        if let Some(Some(login)) = logins().get(self.address(host)) {
+            return login.command(script);
+        }
+
         let mut command = Command::new("ssh");
         command.args(&self.options).args(self.forwards_agent.then_some("-A"));
-        command.args(["-T", "-o", "StrictHostKeyChecking=accept-new", "-o", "LogLevel=ERROR"]);
-        command.args(["-o", &format!("ConnectTimeout={CONNECT_TIMEOUT_S}"), "-o", "ServerAliveInterval=15"]);
+        command.args(["-o", "StrictHostKeyChecking=accept-new"]).args(CLIENT_OPTIONS);
         if prompts == Prompts::Never {
             command.args(["-o", "BatchMode=yes"]);
         }
@@ -175,7 +236,7 @@ impl Ssh {
             (_, false) => "sudo -n -H ",
             (_, true) => "sudo -n -H --preserve-env=SSH_AUTH_SOCK ",
         };
-        command.args(["-l", user, "--", self.addresses.get(host).map_or(host, String::as_str)]);
+        command.args(["-l", user, "--", self.address(host)]);
         command.arg(format!("{sudo}/bin/sh -c {}", quote(script)));
         command
     }
@@ -208,6 +269,7 @@ impl Ssh {
                 serde_json::json!(request).to_string(),
             ),
         };
+        let input = self.input(&call.host.name) + &input;
         let output = tokio::time::timeout(call.timeout, exchange(command, input)).await;
         let output = output.map_err(|_| Failure::Timeout(call.timeout.as_secs()))??;
         let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));

@@ -5,6 +5,7 @@ use corosync_conf::Section;
 use pacemaker_client::{Cib, Place};
 use serde_json::json;
 
+use super::admission::{self, Admission};
 use super::conf::{self, Nameless};
 use super::plan::{self, IpVersion};
 use super::{HostCheckReport, NewNode, PlanReport, Progress, Startup, destroy, hosts, services, setup};
@@ -150,7 +151,8 @@ fn shared_files(paths: &Paths) -> Result<Vec<(File, Vec<u8>)>, Error> {
 /// Adds a known host to the cluster.
 ///
 /// # Errors
-/// When the node conflicts with another, the host is unfit, or a step fails on a host.
+/// When the node conflicts with another, the host is unfit, or a step fails on a host. The members then keep their
+/// configuration.
 pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
     let mut conf = conf::read(env.paths)?;
     let (mut new, mut issues) = (request.node.clone(), Reports::default());
@@ -158,11 +160,12 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
     match &host {
         None => issues.push(host::not_authenticated(&new.name)),
         Some(host) if new.addresses.is_empty() => {
+            let address = admission::default_address(&conf, host);
             env.info(HostCheckReport::DefaultAddress {
                 host_name: host.name.clone(),
-                address: host.address.clone(),
+                address: address.clone(),
             });
-            new.addresses.push(host.address.clone());
+            new.addresses.push(address);
         }
         Some(_) => {}
     }
@@ -180,8 +183,11 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
     );
     let members = conf::hosts(env, &conf, Nameless::Refused)?;
     let Some(host) = host else { return env.settle(issues) };
-    let new_hosts = [host];
+    let new_hosts = [host.clone()];
     hosts::check(env, &new_hosts, &mut issues)?;
+    if request.startup.start && issues.0.iter().all(|issue| issue.forceable || !issue.is_error()) {
+        admission::check_addresses(env, &host, &new, &mut issues)?;
+    }
     if let Some(joining) = &joining {
         joining.check(env, &new_hosts, &mut issues)?;
     }
@@ -192,6 +198,7 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
     let with_token: Vec<Host> =
         members.iter().chain(&new_hosts).filter(|host| !host.token.is_empty()).cloned().collect();
     let members = remote::online(env, &members, Skip::Absent)?;
+    let before = conf.clone();
     insert(&mut conf, &new);
     let must_be_stopped = sbd::add_tie_breaker(env, &mut conf);
     if must_be_stopped {
@@ -215,11 +222,14 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
         remote::send_files(env, &new_hosts, &files, Remedy::RepeatWithForce)?;
     }
     // corosync.conf comes last, because from then on the node counts as a member.
-    conf::distribute(env, &conf, &[members.as_slice(), &new_hosts].concat())?;
-    if !must_be_stopped {
-        conf::reload_on(env, &members)?;
+    Admission {
+        host: &host,
+        members: &members,
+        before: &before,
+        after: &conf,
+        is_cluster_stopped: must_be_stopped,
     }
-    request.startup.run(env, &new_hosts)
+    .run(env, request.startup)
 }
 
 /// The node that the quorum device prefers in a tie must stay.
@@ -307,7 +317,7 @@ fn destroy_leaving(env: &mut Env<'_>, leaving: Vec<Host>, online: &[Host]) -> Re
     Ok(())
 }
 
-fn remove_from_cib_on(env: &mut Env<'_>, hosts: &[Host], names: &[String]) -> Result<(), Error> {
+pub(super) fn remove_from_cib_on(env: &mut Env<'_>, hosts: &[Host], names: &[String]) -> Result<(), Error> {
     let body = Body::data_json(&json!({ "node_list": names }));
     let mut refusals = Vec::new();
     let outcome = remote::fan_out(

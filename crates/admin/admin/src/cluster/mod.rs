@@ -1,5 +1,6 @@
 //! Operations on the cluster as a whole: its creation, its nodes and links, its services and corosync.conf.
 
+mod admission;
 pub mod cib;
 pub mod conf;
 mod config;

@@ -387,9 +387,16 @@ fn password() -> Check {
     let lines = shadow.lines().filter_map(|line| line.split_once(':'));
     let password = lines.filter(|(name, _)| *name == USER).find_map(|(_, rest)| rest.split(':').next());
     let is_set = password.is_some_and(|hash| hash.starts_with('$'));
+    // A setup over SSH issues tokens without a password.
+    let has_tokens =
+        Path::new(CONFIGURATION).exists() && admin::Paths::default().pcsd_file("pcs_users.conf").exists();
     check(
-        is_set,
-        "hacluster has a password",
+        is_set || has_tokens,
+        if is_set {
+            "hacluster has a password"
+        } else {
+            "pcs uses tokens; the web UI also needs 'passwd hacluster'"
+        },
         "hacluster has no password, so pcs host auth cannot authenticate to this node",
         "passwd hacluster",
     )

@@ -19,6 +19,7 @@ fn remote_calls() -> Vec<&'static str> {
         crate::node::logs::CALL,
         procedures::maintenance::inquiry::CALL,
         procedures::protect::survey::CALL,
+        admin::host::network::CALL,
         vip::survey::CALL,
         vip::legacy_survey::CALL,
         admin::qdevice::ENSURE_CALL,

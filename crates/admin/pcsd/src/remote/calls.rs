@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::time::Duration;
 
+use admin::host::network::{self, Network};
 use admin::{Code, Force, ForceFlag};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -122,6 +123,7 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
         "check_host" => Answer::ok(check_host().await.to_string()),
         // The doctor exits with 1 when it finds a problem.
         "relevo_doctor" => Answer::ok(programs::run("doctor", &["--json"], SHORT).await.stdout),
+        network::CALL => host_network(form).await,
         inquiry::CALL => maintenance(form).await,
         logs::CALL => log(form, context.user).await,
         "get_sw_versions" => Answer::ok(software().to_string()),
@@ -179,6 +181,17 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
         "get_avail_resource_agents" => agents(context).await,
         _ => return None,
     })
+}
+
+async fn host_network(form: &HashMap<String, String>) -> Answer {
+    let Some(question) = data(form).ok().and_then(|data| serde_json::from_value(data).ok()) else {
+        return Answer::bad("Invalid input data format");
+    };
+    match tokio::task::spawn_blocking(move || Network::of_this_host(&question)).await {
+        Ok(Ok(network)) => Answer::ok(json!(network).to_string()),
+        Ok(Err(error)) => Answer::bad(error.to_string()),
+        Err(error) => Answer::bad(error.to_string()),
+    }
 }
 
 /// A process of its own answers, because it runs resource agents.

@@ -1,8 +1,9 @@
 //! `pcsd --call`: answers one `/remote/` call from standard input. This is the server side of [`admin::remote::ssh`].
 
-use admin::remote::ssh::{OPTION, Request, Response};
+use admin::remote::ssh::{OPTION, Request, Response, TOKEN_CALL};
 
 use crate::auth::access::SUPERUSER;
+use crate::auth::tokens::Tokens;
 use crate::auth::user::User;
 use crate::http::answer::Answer;
 use crate::remote::calls::{self, CallContext};
@@ -32,6 +33,10 @@ fn answer() -> std::io::Result<Answer> {
     }
     let (directory, user) =
         (Places::default().directory, User { name: SUPERUSER.into(), groups: Vec::new() });
+    if request.name == TOKEN_CALL {
+        return Tokens::new(&directory).create(SUPERUSER).map(Answer::ok);
+    }
+
     let context = CallContext { directory: &directory, user: &user, tls: None };
     let form = request.fields.into_iter().collect();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;

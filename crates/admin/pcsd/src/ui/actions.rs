@@ -70,7 +70,11 @@ fn command_of(shown: &Observed, panel: &Panel) -> Option<Command> {
     if let ["ocf", provider, kind] = agent.split(':').collect::<Vec<_>>()[..] {
         command.private = admin::agent::private_parameters_of(&admin::AgentDirs::default(), provider, kind);
     }
-    command.line = virtual_ip::edited(shown, panel).map(|request| request.shown_command());
+    if panel.action.name != "vip"
+        && let Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))) = operation_of(shown, panel)
+    {
+        command.line = Some(request.shown_command());
+    }
     Some(command)
 }
 
@@ -104,7 +108,10 @@ pub async fn prepare(
         (Some(Operation::Cluster(ClusterOperation::Protect(request))), _) => {
             WorkerRequest::PlanProtection(request)
         }
-        (Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))), _) => {
+        // New nodes cannot be inspected before the login.
+        (Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))), _)
+            if request.nodes.is_empty() =>
+        {
             WorkerRequest::PlanVirtualIp(request)
         }
         (_, Some(preview)) => WorkerRequest::Preview(preview, requests::force(&panel.form), language),

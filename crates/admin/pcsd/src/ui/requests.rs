@@ -154,15 +154,18 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
             disk: form.optional("disk"),
             watchdog: false,
         })),
-        name @ ("vip" | "vip-update") => Operation::Cluster(C::AddVirtualIp(Box::new(vip::Request {
-            addresses: text("ip").split_whitespace().map(str::to_string).collect(),
-            id: (name == "vip-update").then(|| text("resource")),
-            service: form.optional("service"),
-            checks: form.optional("check").into_iter().collect(),
-            gateway: form.optional("gateway"),
-            prefer: form.optional("prefer"),
-            ..Default::default()
-        }))),
+        name @ ("vip" | "vip-setup" | "vip-update") => {
+            Operation::Cluster(C::AddVirtualIp(Box::new(vip::Request {
+                addresses: text("ip").split_whitespace().map(str::to_string).collect(),
+                id: (name == "vip-update").then(|| text("resource")),
+                nodes: if name == "vip-setup" { form.list("hosts") } else { Vec::new() },
+                service: form.optional("service"),
+                checks: form.optional("check").into_iter().collect(),
+                gateway: form.optional("gateway"),
+                prefer: form.optional("prefer"),
+                ..Default::default()
+            })))
+        }
         "property" => Operation::SetProperties(pair()),
         "silence" => Operation::SilenceWarning(text("warning")),
         "unsilence" => Operation::UnsilenceWarning(text("warning")),
@@ -274,7 +277,7 @@ mod tests {
         let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
             devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option \
             before after interval timeout task operation selected recipient sender server url script target \
-            login secret header template proxy ip service check gateway prefer";
+            login secret header template proxy ip hosts service check gateway prefer";
         let mut form = Form::default();
         fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
         for action in ACTIONS {

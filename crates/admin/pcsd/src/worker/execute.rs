@@ -386,9 +386,12 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
             )
         }
         C::DisableSbd => sbd::disable(env),
-        C::AddVirtualIp(request) => {
+        C::AddVirtualIp(mut request) => {
+            if !request.nodes.is_empty() && !env.paths.corosync_conf.exists() {
+                request.nodes = admin::host::store_node_names(env, &request.nodes)?;
+            }
             let plan = vip::plan(env, &request)?;
-            vip::apply(env, &plan)
+            vip::apply(env, &plan, vip::Detail::Brief)
         }
         C::Protect(request) => {
             let (plan, _) = plan_protection(env, &request)?;

@@ -6,7 +6,8 @@
 use std::time::Duration;
 
 use admin::cluster::conf;
-use admin::remote::ssh::{Prompts, Ssh};
+use admin::remote::Administrator;
+use admin::remote::ssh::{self, Prompts, Ssh};
 use admin::{Env, Error, reports};
 use base::shell::quote;
 use sys::child::Spawn;
@@ -35,7 +36,7 @@ reports! {
         Failed { node: String, reason: String } = Other("{node}: {reason}"),
         NoClient { reason: String } = Other("cannot run ssh on this node: {reason}; check that the OpenSSH client is installed"),
         NoLogin { reason: String } = Other(
-            "{reason}\nEach node needs an SSH login without a password: as root, or as --ssh-user with sudo. If your SSH \
+            "{reason}\nEach node needs an SSH login without a password: as root, as the user who runs sudo, or as --ssh-user. If your SSH \
              configuration checks host keys, they must be known. To keep your SSH agent, use 'sudo --preserve-env=SSH_AUTH_SOCK'"
         ),
         WrongHost { node: String, actual: String } = Other("the SSH login for {node} leads to the node '{actual}'"),
@@ -78,23 +79,25 @@ impl Hosts {
         if node != self.local() {
             ssh.options = vec!["-o".into(), format!("StrictHostKeyChecking={}", self.host_key_policy(node)?)];
         }
+        if ssh.users.is_empty() && Administrator::of_process().is_some() {
+            ssh.log_in(node, Prompts::Never)
+                .map_err(|reason| Error::failed(HostReport::Failed { node: node.into(), reason }))?;
+        }
+
         let command = ssh.command(node, script, Prompts::Never);
-        Ok(Spawn::new(command.get_program()).args(command.get_args()).in_foreground())
+        let spawn = Spawn::new(command.get_program()).args(command.get_args()).in_foreground();
+        Ok(Spawn { stdin: Some(ssh.input(node).into()), ..spawn })
     }
 
-    /// The administrator's `StrictHostKeyChecking`. Its default would ask, which a run cannot do, so that accepts a new key.
     fn host_key_policy(&self, node: &str) -> Result<String, Error> {
-        let address = self.ssh.addresses.get(node).map_or(node, String::as_str);
+        let address = self.ssh.address(node);
         let query = Spawn::new("ssh").args(["-G", "-l", self.ssh.user(node), "--", address]).in_foreground();
         let settings = query
             .run(Duration::from_secs(SHORT_TIMEOUT_S))
             .map_err(|error| Error::failed(HostReport::NoClient { reason: error.to_string() }))?
             .stdout_text();
 
-        Ok(match settings.lines().find_map(|line| line.strip_prefix("stricthostkeychecking ")) {
-            Some("ask") => "accept-new".into(),
-            configured => configured.unwrap_or("yes").into(),
-        })
+        Ok(ssh::host_key_policy(&settings).into())
     }
 
     /// `None` if the node has an older release.

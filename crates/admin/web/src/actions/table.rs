@@ -189,6 +189,19 @@ pub const ACTIONS: &[Action] = &[
         "The address runs on one healthy node, and moves to another when that node, its network link or the service fails.",
         "La dirección está en un nodo sano y pasa a otro cuando falla ese nodo, su enlace de red o el servicio.",
     ),
+    Action {
+        logs_in_to: "hosts",
+        ..noted(
+            action(
+                "vip-setup",
+                ("Create a cluster with a virtual IP", "Crear un clúster con una IP virtual"),
+                "",
+                "relevo vip add {ip} --nodes={hosts} --check={check?} --yes",
+            ),
+            "The cluster has no fencing, so nodes that lose contact can both hold the address. Configure fencing before you add a database or shared storage.",
+            "El clúster no tiene fencing, así que dos nodos que pierden el contacto pueden tener ambos la dirección. Configure el fencing antes de añadir una base de datos o almacenamiento compartido.",
+        )
+    },
     // Nodes.
     action("standby", ("Standby", "Poner en standby"), "node", "relevo drain {node}"),
     action(

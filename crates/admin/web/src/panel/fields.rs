@@ -128,6 +128,11 @@ const FIELDS: &[Field] = &[
             Input::Text,
         ),
     ),
+    hinted(
+        field_of("hosts", ("Hosts", "Equipos"), Input::Text),
+        "Their names or addresses, separated by spaces. Include this host.",
+        "Sus nombres o direcciones, separados por espacios. Incluya este equipo.",
+    ),
     field_of("recipient", ("Mail address", "Dirección de correo"), Input::Text),
     field_of("sender", ("Sender (optional)", "Remitente (opcional)"), Input::Text),
     hinted(
@@ -158,8 +163,8 @@ const FIELDS: &[Field] = &[
     ),
     hinted(
         field_of("check", ("Health check (optional)", "Comprobación de salud (opcional)"), Input::Text),
-        "http://localhost/health, tcp://localhost:443 or the path of a script. The preview runs it on every node.",
-        "http://localhost/health, tcp://localhost:443 o la ruta de un script. La vista previa la ejecuta en todos los nodos.",
+        "http://localhost/health, tcp://localhost:443 or the path of a script. It is tried on every node first.",
+        "http://localhost/health, tcp://localhost:443 o la ruta de un script. Se prueba antes en todos los nodos.",
     ),
     field_of(
         "gateway",

@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 
-use crate::components::{act, link};
-use crate::{Filter, Stopped, View, Viewer};
+use crate::components::{act, act_named, link};
+use crate::{Filter, Form, Panel, Stopped, View, Viewer, actions, panel};
 
 pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
@@ -42,17 +42,24 @@ pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup
 
 pub(crate) fn new(view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
+    let setup = actions::find("vip-setup").filter(|action| viewer.rights.permit(action));
+    let mut form = Form::default();
+    form.set("hosts", &viewer.here);
+
     html! {
-        section.panel.empty {
-            h1 { (l.say("This host is not part of a cluster", "Este equipo no forma parte de ningún clúster")) }
+        h1 { (l.say("This host is not part of a cluster", "Este equipo no forma parte de ningún clúster")) }
+        section.panel {
             p {
                 (l.say(
                     "To create one, install Relevo on all hosts and give the user hacluster the same password on each.",
                     "Para crear uno, instale Relevo en todos los equipos y asigne al usuario hacluster la misma contraseña en todos.",
                 ))
             }
-            div.acts { (act(viewer, view, "setup", &[("nodes", &viewer.here)])) }
-            p { (link(&View::Clusters, l.say("View other clusters", "Ver otros clústeres"))) }
+            @if let Some(action) = setup { (panel::embedded(&Panel::new(action, form, Vec::new()), view, viewer)) }
         }
+        div.acts {
+            (act_named(viewer, view, "setup", &[("nodes", &viewer.here)], l.say("Create an empty cluster", "Crear un clúster vacío")))
+        }
+        p { (link(&View::Clusters, l.say("View other clusters", "Ver otros clústeres"))) }
     }
 }

@@ -1,8 +1,13 @@
 //! Authentication to the pcsd of other hosts: the tokens in the known-hosts file.
 
+pub mod firewall;
+pub mod network;
+mod new_nodes;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 
+pub use new_nodes::{auth_over_ssh, node_names, store_node_names};
 use pcsd_client::known_hosts;
 
 use crate::cluster::conf::{self, Nameless};
@@ -102,8 +107,10 @@ pub fn auth(env: &mut Env<'_>, hosts: &[Host], credentials: &Credentials) -> Res
         Ok(_) => env.report(Report::new(HostReport::IncorrectCredentials { node })),
         Err(error @ ReplyError::InvalidResponse { .. }) => env.report(Report::new(error.clone())),
         Err(ReplyError::Unreachable { cause, .. }) => {
+            let host = hosts.iter().find(|host| host.name == node);
+            let advice = host.and_then(firewall::advice_for_unreachable).unwrap_or_default();
             let reason = format!(
-                "{cause}. Check the address, that pcsd runs there, and that a firewall admits its port"
+                "{cause}. Check the address, that pcsd runs there, and that a firewall admits its port{advice}"
             );
             env.report(Report::new(HostReport::Unreachable { node, reason }));
         }

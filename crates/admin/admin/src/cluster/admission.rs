@@ -1,0 +1,140 @@
+//! The last steps of adding a node. Once corosync.conf lists a node, its vote counts: a pair with a third node that never
+//! joins stops its services when either of the two fails. These steps therefore succeed together, or are undone.
+
+use std::net::IpAddr;
+use std::slice;
+
+use corosync_conf::Section;
+
+use super::{NewNode, Startup, conf, destroy, membership, startup};
+use crate::host::{firewall, network};
+use crate::procedure::{self, ProcedureReport, attempt};
+use crate::quorum_state::QuorumState;
+use crate::remote::{self, Body, Host, RemoteReport};
+use crate::{Env, Error, Report, Reports, Wait, dry_run, reports};
+
+/// How long a node whose Corosync has started may take to join, in addition to [`JOIN_TOKEN_TIMEOUTS`].
+const JOIN_TIMEOUT_S: u64 = 20;
+/// The time in which knet brings a link up grows with a configured token timeout.
+const JOIN_TOKEN_TIMEOUTS: u64 = 2;
+
+reports! {
+    enum AdmissionReport {
+        ForeignAddress { node: String, address: String } =
+            Other("{node} does not have the address {address}, so Corosync could not start there. Give its own with addr="),
+        NotJoined { node: String } = Other("{node} has not joined the other nodes"),
+        Undone { node: String } = Other(
+            "{node} was not added, and the cluster is as it was. Check that the nodes reach each other on Corosync's UDP ports. \
+             If its name is a loopback address in its /etc/hosts, give its address with addr="
+        ),
+        NotUndone { node: String } = Other(
+            "{node} was not added, but some nodes may still count its vote. Run 'pcs cluster node remove {node} --skip-offline' \
+             if corosync.conf lists it, and otherwise 'pcs cluster sync' and 'pcs cluster reload corosync'"
+        ),
+    }
+}
+
+/// The address for a node that was given none. If the members have literal addresses, they may be unable to resolve names, and
+/// the new host may resolve its own to a loopback address.
+pub(super) fn default_address(conf: &Section, host: &Host) -> String {
+    let literal = conf.nodes().find_map(|node| node.addresses().next()?.1.parse::<IpAddr>().ok());
+    let resolved = literal.and_then(|other| {
+        network::resolve(&host.address).into_iter().find(|ip| ip.is_ipv4() == other.is_ipv4())
+    });
+    resolved.map_or_else(|| host.address.clone(), |ip| ip.to_string())
+}
+
+/// Corosync would wait for an address that its host does not have.
+pub(super) fn check_addresses(
+    env: &mut Env<'_>,
+    host: &Host,
+    new: &NewNode,
+    issues: &mut Reports,
+) -> Result<(), Error> {
+    for (node, network) in network::ask(env, slice::from_ref(host), &network::Question::default())? {
+        for address in &new.addresses {
+            if address.parse().is_ok_and(|ip| !network.addresses.contains(&ip)) {
+                let report = AdmissionReport::ForeignAddress { node: node.clone(), address: address.clone() };
+                issues.push(Report::forceable(report));
+            }
+        }
+    }
+    Ok(())
+}
+
+pub(super) struct Admission<'a> {
+    pub host: &'a Host,
+    /// The present nodes that respond.
+    pub members: &'a [Host],
+    pub before: &'a Section,
+    pub after: &'a Section,
+    pub is_cluster_stopped: bool,
+}
+
+impl Admission<'_> {
+    pub fn run(&self, env: &mut Env<'_>, startup: Startup) -> Result<(), Error> {
+        let Err(error) = self.admit(env, startup) else {
+            // The node is a member now and may run resources, so it stays even if this wait ends first.
+            return startup::wait_for(env, slice::from_ref(self.host), startup.wait);
+        };
+
+        // The cause has been reported for each node. The advice for an incomplete step does not apply once it is undone.
+        let reports = error.into_reports().into_iter();
+        env.fail(reports.filter(|report| !matches!(report.kind(), Some(RemoteReport::Incomplete { .. }))));
+        env.info(ProcedureReport::Undoing);
+
+        let node = self.host.name.clone();
+        if self.undo(env) {
+            Err(Error::failed(AdmissionReport::Undone { node }))
+        } else {
+            Err(Error::failed(AdmissionReport::NotUndone { node }))
+        }
+    }
+
+    fn admit(&self, env: &mut Env<'_>, startup: Startup) -> Result<(), Error> {
+        let new = slice::from_ref(self.host);
+        let all = [self.members, new].concat();
+        conf::distribute(env, self.after, &all)?;
+        self.reload(env)?;
+        Startup { wait: Wait::No, ..startup }.run(env, new)?;
+        if !startup.start || dry_run::is_on() {
+            return Ok(());
+        }
+
+        let token_ms: u64 =
+            self.after.value_in("totem", "token").and_then(|text| text.parse().ok()).unwrap_or(0);
+        let timeout_s = JOIN_TIMEOUT_S + token_ms / 1_000 * JOIN_TOKEN_TIMEOUTS;
+        let joined = procedure::wait(env, timeout_s, 0, |env| self.require_joined(env));
+        if joined.is_err() {
+            firewall::advise(env, &all, self.after)?;
+        }
+        joined
+    }
+
+    fn reload(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        if self.is_cluster_stopped { Ok(()) } else { conf::reload_on(env, self.members) }
+    }
+
+    /// The members on which Corosync runs are asked, because the new node also counts as started when it is alone.
+    fn require_joined(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        let replies = remote::query(env, self.members, "remote/get_quorum_info", &Body::None)?;
+        let mut states = replies.values().flatten().filter_map(|text| QuorumState::parse(text));
+        if states.all(|state| state.has(&self.host.name)) {
+            return Ok(());
+        }
+        Err(Error::failed(AdmissionReport::NotJoined { node: self.host.name.clone() }))
+    }
+
+    /// Returns whether the members have their earlier configuration again.
+    fn undo(&self, env: &mut Env<'_>) -> bool {
+        // The node stops first, so that it cannot join while the others forget it.
+        attempt(env, |env| destroy::wipe(env, slice::from_ref(self.host)));
+
+        let is_distributed = attempt(env, |env| conf::distribute(env, self.before, self.members));
+        let is_reloaded = attempt(env, |env| self.reload(env));
+        attempt(env, |env| {
+            membership::remove_from_cib_on(env, self.members, slice::from_ref(&self.host.name))
+        });
+        is_distributed && is_reloaded
+    }
+}

@@ -1,0 +1,93 @@
+//! Setup and later changes on hosts that nobody has prepared. `tests/packages/life` adds sudo, systemd and the packages.
+
+use super::{PATIENT, has, on_both};
+use crate::common::ssh::{WITH_PASSWORD, machines_with_ssh};
+use crate::common::{Cluster, PASSWORD};
+
+const FIREWALL: &str = "nft 'add table inet f; add chain inet f i { type filter hook input priority 0; }; \
+                        add rule inet f i iif != lo tcp dport 2224 reject'";
+
+/// Each host resolves only its own name, and that to a loopback address. Root on nodo1 can log in to nodo2.
+fn stock_hosts(name: &str, count: u8) -> Option<Cluster> {
+    let c = machines_with_ssh(name, count)?;
+    for node in (1..=count).map(|number| format!("nodo{number}")) {
+        c.ok(
+            &node,
+            &format!("printf '127.0.0.1 localhost\\n127.0.1.1 {node}.example.com {node}\\n' >/etc/hosts"),
+        );
+        c.ok(&node, "systemctl start pcsd");
+    }
+    c.ok("nodo1", "ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519");
+    c.ok("nodo1", &format!("{WITH_PASSWORD} ssh-copy-id -o StrictHostKeyChecking=accept-new 172.31.0.12"));
+    Some(c)
+}
+
+#[test]
+fn a_pair_is_set_up_by_address_and_changed_without_surprises() {
+    if !test_support::has_tools(&["nft", "script"]) {
+        return;
+    }
+    let Some(c) = stock_hosts("vip-stock", 3) else { return };
+    on_both(&c, FIREWALL);
+    let add =
+        "relevo vip add 172.31.0.100 172.31.0.101 --nodes 172.31.0.11,172.31.0.12 --prefer 172.31.0.12 --yes";
+    let text = c.ok("nodo1", add);
+    assert!(text.contains("is on nodo2.example.com") && !text.contains("pcs resource"), "{text}");
+    assert!(c.ok("nodo1", add).contains("nothing to change"), "SSH still serves while the port is closed");
+
+    for node in ["nodo1", "nodo2"] {
+        let (_, advice) = text.split_once(&format!("of {node}.example.com is closed")).expect(&text);
+        for command in advice.lines().skip(1).take_while(|line| line.starts_with("  ")) {
+            c.ok(node, command);
+        }
+    }
+    c.ok("nodo2", &format!("pcs cluster config update {PATIENT}"));
+
+    a_node_is_added_or_nothing_changes(&c);
+    removal_asks_about_other_addresses(&c);
+}
+
+fn a_node_is_added_or_nothing_changes(c: &Cluster) {
+    c.ok("nodo3", &format!("echo hacluster:{PASSWORD} | chpasswd"));
+    on_both(c, "echo 172.31.0.13 nodo3 >>/etc/hosts");
+    c.ok("nodo1", &format!("pcs host auth nodo3 -u hacluster -p {PASSWORD}"));
+    let add = "pcs cluster node add nodo3 --start --wait=60";
+    let state = || {
+        c.ok(
+            "nodo2",
+            "cat /etc/corosync/corosync.conf; corosync-quorumtool | grep -E '^(Expected|Quorum:|Flags)'",
+        )
+    };
+
+    let before = state();
+    c.refused(&format!("{add} addr=172.31.0.99"), "does not have the address");
+    c.refused(&format!("{add} addr=nodo3"), "the cluster is as it was");
+    assert_eq!(state(), before);
+
+    c.ok("nodo1", add);
+    assert!(state().contains("ring0_addr: 172.31.0.13"));
+}
+
+fn removal_asks_about_other_addresses(c: &Cluster) {
+    let text = c.ok("nodo1", "echo no | script -qec 'relevo vip remove 172.31.0.101' /dev/null");
+    assert!(text.contains("relevo vip add 172.31.0.100/16") && has(c, "nodo2", "172.31.0.100"), "{text}");
+
+    let text = c.ok("nodo1", "relevo vip remove 172.31.0.101");
+    assert!(text.contains("172.31.0.100, 172.31.0.101") && !has(c, "nodo2", "172.31.0.100"), "{text}");
+}
+
+#[test]
+fn the_plan_has_both_links_and_warns_of_a_leased_address() {
+    let Some(c) = stock_hosts("vip-stock-links", 2) else { return };
+    on_both(&c, "ip link add eth1 type veth peer name far && ip link set eth1 up && ip link set far up");
+    c.ok("nodo1", "ip addr add 10.1.0.1/24 dev eth1 && echo 172.31.0.12 nodo2 >>/etc/hosts");
+    c.ok("nodo2", "ip addr add 10.1.0.2/24 dev eth1 valid_lft 3600 preferred_lft 3600");
+
+    let text = c.ok("nodo1", "relevo vip add 10.1.0.100 --nodes nodo1,nodo2 --dry-run");
+    assert!(
+        text.contains("nodo1 addr=172.31.0.11 addr=10.1.0.1 nodo2 addr=172.31.0.12 addr=10.1.0.2"),
+        "{text}"
+    );
+    assert!(text.contains("10.1.0.2 from a lease") && text.matches("lease").count() == 1, "{text}");
+    on_both(&c, "test ! -e /var/lib/pcsd/known-hosts");
+}
