@@ -57,6 +57,13 @@ class Fencing(NamedTuple):
     host: str
 
 
+def enter_network(path: Path) -> None:
+    """Moves the calling thread into a network namespace."""
+    with path.open() as namespace:
+        if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0) != 0:
+            raise LabError(f"cannot enter {path}: {os.strerror(ctypes.get_errno())}")
+
+
 def read_text(path: Path) -> str:
     """The content of a file, or nothing if it has gone."""
     try:
@@ -192,9 +199,7 @@ class Lab:
         init = self.init(host)
         if init is None:
             raise LabError(f"{host} is off")
-        with (init / "ns/net").open() as namespace:
-            if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0) != 0:
-                raise LabError(f"cannot enter the network of {host}: {os.strerror(ctypes.get_errno())}")
+        enter_network(init / "ns/net")
 
     def has_address(self, host: str, address: str) -> bool:
         init = self.init(host)

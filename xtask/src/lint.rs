@@ -10,7 +10,7 @@ use crate::run::{command, root, stdout};
 const TYPED_PYTHON: &[&[&str]] = &[
     &["tests/architectures/runner"],
     &["tests/live", "tests/booth"],
-    &["tests/packages"],
+    &["tests/live", "tests/packages"],
     &["tests/released"],
     &["tests/live", "tests/soak/runner"],
     &["tests/live", "tests/twin/runner", "tests/twin/generator.py"],

@@ -1,0 +1,241 @@
+"""What an administrator types for each task: for Relevo as its manual says, and for keepalived."""
+
+import re
+from abc import ABC, abstractmethod
+from pathlib import Path
+
+from live.checks import check, wait_for
+
+from .hosts import NETWORK, Host, Site
+
+ADDRESS = f"{NETWORK}.10"
+CHECK = "http://localhost/health"
+GUIDE = Path(__file__).resolve().parents[3] / "docs/how-to/virtual-ip.md"
+READY_TIMEOUT_S = 60
+
+
+def from_guide(start: str) -> str:
+    """The first command of the guide that begins with these words."""
+    lines = [line for line in GUIDE.read_text().splitlines() if line.startswith(start)]
+    check(lines, f"{GUIDE.name} has no command '{start}'")
+    return lines[0].split("  #")[0].strip()
+
+
+class Stack(ABC):
+    def __init__(self, site: Site) -> None:
+        self.site = site
+        self.pair = [site.hosts["lb1"], site.hosts["lb2"]]
+
+    def holders(self, address: str = ADDRESS) -> list[Host]:
+        return [host for host in self.site.running() if host.has(address)]
+
+    def holder(self) -> Host:
+        holders = self.holders()
+        check(len(holders) == 1, f"the address is on {[host.name for host in holders]}")
+        return holders[0]
+
+    def standby(self) -> Host:
+        return next(host for host in self.pair if host is not self.holder())
+
+    def await_ready(self) -> None:
+        wait_for("a healthy cluster", lambda: self.is_ready() and len(self.holders()) == 1, READY_TIMEOUT_S, 1)
+
+    def new_host(self, host: Host) -> None:
+        host.install()
+        self.install(host)
+
+    def new_pair(self) -> None:
+        self.site.clear()
+        for host in self.pair:
+            self.new_host(host)
+
+    def claims_health(self) -> bool:
+        """Whether a host reports that all is well."""
+        return False
+
+    def set_up_by_hand(self) -> None:
+        """A setup that needs less of the product, so that the other steps also run if `set_up` fails."""
+        self.set_up()
+
+    @abstractmethod
+    def install(self, host: Host) -> None: ...
+
+    @abstractmethod
+    def set_up(self) -> None: ...
+
+    @abstractmethod
+    def is_ready(self) -> bool:
+        """Whether each running host could take over."""
+
+    @abstractmethod
+    def define(self, addresses: list[str], url: str) -> None: ...
+
+    @abstractmethod
+    def remove_address(self, address: str) -> None: ...
+
+    @abstractmethod
+    def run_on_each_drained(self, command: str) -> None: ...
+
+    @abstractmethod
+    def add(self, host: Host) -> None: ...
+
+    @abstractmethod
+    def add_unreachable(self, host: Host) -> None:
+        """Tries to add a host that the cluster's packets do not reach."""
+
+    @abstractmethod
+    def remove(self, host: Host) -> None: ...
+
+    @abstractmethod
+    def remove_everything(self) -> None: ...
+
+
+class Relevo(Stack):
+    def install(self, host: Host) -> None:
+        host.type(from_guide("sudo sh relevo"))
+        check(not host.succeeds("test -e /usr/sbin/fence_ipmilan"), f"{host.name} has got the fence agents")
+
+    def set_up(self) -> None:
+        screen = self.pair[0].type(from_guide("sudo relevo vip add"))
+        check("pcs resource" not in screen, f"the plan shows pcs commands:\n{screen}")
+        for host in self.pair:
+            self.open_ports(host, screen.partition(f"of {host.name} is closed")[2])
+
+        self.await_ready()
+        for host in self.pair:
+            host.type("sudo relevo doctor && sudo pcs cluster sync")
+
+    def open_ports(self, host: Host, message: str) -> None:
+        """Types the first commands that a message proposes."""
+        proposals = re.findall(r"(?:\n +sudo .*)+", message)
+        check(proposals, f"there is no command for the firewall of {host.name}:\n{message}")
+        host.type(f"set -e{proposals[0]}")
+
+    def set_up_by_hand(self) -> None:
+        for host in self.pair:
+            host.type(f"sudo ufw allow from {NETWORK}.0/24 && sudo passwd hacluster")
+        for host in self.pair:
+            self.pair[0].type(f"sudo pcs host auth {host.name} addr={host.address} -u hacluster")
+        self.pair[0].type(f"sudo relevo vip add {ADDRESS} --nodes lb1,lb2 --check {CHECK}")
+
+    def is_ready(self) -> bool:
+        return all(host.succeeds("relevo status --check") for host in self.site.running())
+
+    def claims_health(self) -> bool:
+        return any(host.succeeds("timeout 5 relevo status --check") for host in self.site.running())
+
+    def define(self, addresses: list[str], url: str) -> None:
+        self.standby().type(f"sudo relevo vip add {' '.join(addresses)} --check {url}")
+
+    def remove_address(self, address: str) -> None:
+        host = self.standby()
+        _, screen = host.at_terminal(f"sudo relevo vip remove {address}", answer="no")
+        proposals = re.findall(r"relevo vip add .*", screen)
+        check(proposals and self.holders(), f"the removal of one address did not spare the other:\n{screen}")
+        host.type(f"sudo {proposals[0]}")
+
+    def run_on_each_drained(self, command: str) -> None:
+        self.pair[0].type(f"sudo relevo rolling --run '{command}'")
+
+    def command_for(self, host: Host, start: str) -> str:
+        return from_guide(start).replace("lb3", host.name).replace(f"{NETWORK}.13", host.address)
+
+    def authenticate(self, host: Host) -> None:
+        host.type(from_guide("sudo passwd"))
+        command = self.command_for(host, "sudo pcs host auth")
+        status, screen = self.holder().at_terminal(command)
+        if status != 0:
+            self.open_ports(host, screen)
+            self.holder().type(command)
+
+    def add(self, host: Host) -> None:
+        self.authenticate(host)
+        self.holder().type(self.command_for(host, "sudo pcs cluster node add"))
+
+    def add_unreachable(self, host: Host) -> None:
+        def configurations() -> list[str]:
+            return [node.execute("cat /etc/corosync/corosync.conf; crm_node -l").stdout for node in self.pair]
+
+        before = configurations()
+        host.type("sudo ufw allow 2224/tcp && sudo iptables -I INPUT -p udp -j DROP")
+        self.authenticate(host)
+        status, screen = self.holder().at_terminal(self.command_for(host, "sudo pcs cluster node add"))
+        check(status != 0, f"the addition of an unreachable node has succeeded:\n{screen}")
+        check(configurations() == before, f"the failed addition has changed the cluster:\n{screen}")
+
+    def remove(self, host: Host) -> None:
+        option = "" if host in self.site.running() else " --skip-offline"
+        self.holder().type(f"sudo pcs cluster node remove {host.name}{option}")
+
+    def remove_everything(self) -> None:
+        self.pair[0].type("sudo pcs cluster destroy --all")
+        for host in self.pair:
+            host.type("sudo apt-get -qy purge relevo")
+
+
+class Keepalived(Stack):
+    """With its default timers and without preemption, which is also Relevo's default."""
+
+    def install(self, host: Host) -> None:
+        host.type("sudo apt-get -qy --no-install-recommends install keepalived && sudo ufw allow to 224.0.0.18")
+
+    def configure(self, host: Host, addresses: list[str], url: str) -> None:
+        listed = "\n".join(f"{address}/24" for address in addresses)
+        host.write(
+            "/etc/keepalived/keepalived.conf",
+            f"""global_defs {{
+                script_user root
+                enable_script_security
+            }}
+            vrrp_script web {{
+                script "/usr/bin/curl -sf {url}"
+                timeout 2
+                fall 3
+            }}
+            vrrp_instance vip {{
+                interface {host.interface}
+                virtual_router_id 51
+                nopreempt
+                virtual_ipaddress {{
+                    {listed}
+                }}
+                track_script {{
+                    web
+                }}
+            }}
+            """,
+        )
+        host.type("sudo systemctl reload-or-restart keepalived")
+
+    def set_up(self) -> None:
+        self.define([ADDRESS], CHECK)
+
+    def is_ready(self) -> bool:
+        state = "journalctl -b -u keepalived -o cat | grep Entering | tail -n 1 | grep -E 'BACKUP|MASTER'"
+        return all(host.succeeds(f"systemctl is-active keepalived && {state}") for host in self.site.running())
+
+    def define(self, addresses: list[str], url: str) -> None:
+        for host in self.pair:
+            self.configure(host, addresses, url)
+
+    def remove_address(self, address: str) -> None:
+        self.set_up()
+
+    def run_on_each_drained(self, command: str) -> None:
+        for host in [self.standby(), self.holder()]:
+            host.type(f"sudo systemctl stop keepalived && sudo {command} && sudo systemctl start keepalived")
+            self.await_ready()
+
+    def add(self, host: Host) -> None:
+        self.configure(host, [ADDRESS], CHECK)
+
+    def add_unreachable(self, host: Host) -> None:
+        """keepalived would have two masters, so Relevo is compared with an undisturbed pair."""
+
+    def remove(self, host: Host) -> None:
+        if host in self.site.running():
+            host.type("sudo systemctl stop keepalived")
+
+    def remove_everything(self) -> None:
+        for host in self.pair:
+            host.type("sudo apt-get -qy purge keepalived")
