@@ -16,6 +16,7 @@ pub mod observed;
 pub mod placement;
 pub mod plan;
 mod recheck;
+mod requirements;
 mod schedule;
 mod state;
 

@@ -77,15 +77,6 @@ pub(crate) struct Ordering {
 }
 
 impl Ordering {
-    /// Whether `then` has its role only while all of `first` have theirs.
-    pub fn is_lasting(&self) -> bool {
-        self.kind == OrderingKind::Mandatory
-            && self.is_symmetrical
-            && self.at_least.is_none()
-            && self.first_phase.raises_role()
-            && self.then_phase.raises_role()
-    }
-
     /// Whether a member of `first` is an alternative that a later one depends on.
     pub fn is_early_alternative(&self, first: ResourceIdx) -> bool {
         self.is_sequence && self.at_least.is_some() && self.first.last() != Some(&first)

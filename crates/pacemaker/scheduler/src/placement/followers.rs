@@ -132,7 +132,8 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
         return granted;
     }
 
-    let occupied = occupied_nodes(board, unit, &scores);
+    // The unit could stay only where it has a score.
+    let occupied = NodeMask::of(board.occupied_nodes(unit).filter(|node| scores.get(*node).is_some()));
 
     // A follower counts once, so a mandatory way to it has to be found before an optional one.
     let mut optional = VecDeque::new();
@@ -217,20 +218,6 @@ pub(super) fn report_limit(board: &mut Board<'_>) {
              the preferences of indirect dependents; use smaller colocation sets"
 ));
     }
-}
-
-/// The nodes on which a primitive runs or a clone is promoted, as far as it has a score there and so could stay.
-fn occupied_nodes(board: &Board<'_>, unit: Unit, scores: &Scores) -> NodeMask {
-    let state = board.state;
-    let holders = match unit {
-        Unit::Single(primitive) => vec![primitive],
-        Unit::Instances(_) => Vec::new(),
-        Unit::Promoted(clone) => {
-            state.config.primitives(clone).filter(|part| state.role(*part) == Role::Promoted).collect()
-        }
-    };
-    let nodes = holders.into_iter().filter_map(|holder| board.current_node(holder));
-    NodeMask::of(nodes.filter(|node| scores.get(*node).is_some()))
 }
 
 /// Whether a follower rejects all nodes that the unit occupies, although it can run on no other.

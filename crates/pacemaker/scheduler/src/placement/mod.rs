@@ -18,6 +18,7 @@ mod units;
 
 use std::cell::OnceCell;
 use std::cmp::Ordering;
+use std::sync::Arc;
 
 use base::Score;
 use cib_model::fast_hash::FastMap;
@@ -33,10 +34,11 @@ pub use tickets::state_with_tickets;
 use units::{Relations, Unit};
 
 use crate::config::{PlacementStrategy, QuorumPolicy};
-use crate::constraints::{Colocation, ColocationIdx, Constraints};
+use crate::constraints::{self, Colocation, ColocationIdx, Constraints};
 use crate::ids::IndexVec;
 use crate::node_map::{NodeMask, Scores};
 use crate::observed::FenceReason;
+use crate::requirements::{self, Requirement};
 use crate::{ClusterState, Messages, NodeIdx, ResourceIdx, Role};
 
 /// Where and how a primitive should run. Its score table has the reasons.
@@ -53,6 +55,8 @@ pub struct Placement {
     candidates: FastMap<ResourceIdx, Candidate>,
     /// The configured colocations, followed by the implicit ones.
     pub(crate) colocations: IndexVec<ColocationIdx, Colocation>,
+    pub(crate) orderings: Arc<[constraints::Ordering]>,
+    pub(crate) requirements: Vec<Requirement>,
     possible: Possible,
     available: NodeMask,
     remaining: IndexVec<NodeIdx, Amounts>,
@@ -61,6 +65,29 @@ pub struct Placement {
 }
 
 impl Placement {
+    fn undecided(state: &ClusterState, constraints: &Constraints) -> Placement {
+        let config = &state.config;
+        let colocations = requirements::all_colocations(state, constraints);
+        let orderings = requirements::all_orderings(state, constraints);
+        Placement {
+            targets: IndexVec::filled(None, config.resources.len()),
+            tables: own_scores(state, constraints),
+            candidates: FastMap::default(),
+            requirements: requirements::resolve(state, &orderings, &colocations),
+            colocations,
+            orderings: orderings.into(),
+            available: config
+                .nodes
+                .indices()
+                .map(|node| state.node_state(node).is_available() && !is_leaving(state, node))
+                .collect(),
+            remaining: state.observed.nodes.iter().map(|node| Amounts::of(&node.capacity)).collect(),
+            possible: Possible::default(),
+            decided: Vec::new(),
+            messages: Messages::default(),
+        }
+    }
+
     pub fn target(&self, primitive: ResourceIdx) -> Option<Target> {
         self.targets[primitive]
     }
@@ -139,9 +166,9 @@ struct Board<'a> {
 }
 
 pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
-    let colocations = units::all_colocations(state, constraints);
-    let relations = Relations::new(state, constraints, &colocations);
-    let mut board = Board::new(state, constraints, &relations, colocations);
+    let placement = Placement::undecided(state, constraints);
+    let relations = Relations::new(state, constraints, &placement);
+    let mut board = Board::new(state, constraints, &relations, placement);
     let agenda = Agenda::new(&board);
     board.turns = agenda.turns;
     board.placement.possible = Possible::new(&board, &agenda.mandatory_first);
@@ -172,25 +199,9 @@ impl<'a> Board<'a> {
         state: &'a ClusterState,
         constraints: &'a Constraints,
         relations: &'a Relations,
-        colocations: IndexVec<ColocationIdx, Colocation>,
+        placement: Placement,
     ) -> Board<'a> {
         let config = &state.config;
-        let placement = Placement {
-            targets: IndexVec::filled(None, config.resources.len()),
-            tables: own_scores(state, constraints),
-            candidates: FastMap::default(),
-            colocations,
-            available: config
-                .nodes
-                .indices()
-                .map(|node| state.node_state(node).is_available() && !is_leaving(state, node))
-                .collect(),
-            remaining: state.observed.nodes.iter().map(|node| Amounts::of(&node.capacity)).collect(),
-            possible: Possible::default(),
-            decided: Vec::new(),
-            messages: Messages::default(),
-        };
-
         let mut by_name = config.node_order.clone();
         by_name.sort_by_cached_key(|node| state.node_name(*node).to_ascii_lowercase());
         let mut rank = IndexVec::filled(0, config.nodes.len());
@@ -289,6 +300,10 @@ impl<'a> Board<'a> {
             (!condition.is_online_and_clean(), !is_reached(node), !condition.maintenance, self.rank[node])
         };
         source.or_else(|| own.active_on.iter().copied().min_by_key(remoteness))
+    }
+
+    fn occupied_nodes(&self, unit: Unit) -> impl Iterator<Item = NodeIdx> {
+        unit.holders(self.state).filter_map(|holder| self.current_node(holder))
     }
 
     /// Records the decision for a primitive. Whatever was chosen, an unmanaged one stays as it is.

@@ -37,7 +37,7 @@ impl Possible {
                 continue;
             }
             masks[unit.slot()] = permitted_nodes(board, unit, &usable);
-            for support in supports(board, unit) {
+            for support in board.relations.supports(unit) {
                 dependents[support.slot()].push(position);
             }
             for prerequisite in &board.relations.of(unit).prerequisites {
@@ -76,28 +76,6 @@ impl Possible {
     pub fn nodes(&self, unit: Unit) -> &NodeMask {
         &self.masks[unit.slot()]
     }
-}
-
-/// The units that must have their roles on the node of this one.
-pub(super) fn supports(board: &Board<'_>, unit: Unit) -> Vec<Unit> {
-    let neighbours = board.relations.of(unit);
-    let mut units = neighbours.partners.clone();
-    // A promoted instance can outlast the promotion of its partner.
-    units.retain(|partner| unit.role().and(partner.role()).is_none());
-    for link in &neighbours.primaries {
-        let colocation = &board.placement.colocations[link.colocation];
-        if colocation.score == Score::INFINITY
-            && colocation.is_by_node()
-            && colocation.has_possible_roles(&board.state.config)
-            && ![colocation.dependent_role, colocation.primary_role].contains(&Some(Role::Unpromoted))
-        {
-            units.push(link.other);
-        }
-    }
-    if let Unit::Promoted(collective) = unit {
-        units.push(Unit::Instances(collective));
-    }
-    units
 }
 
 /// The nodes of a unit that does not obey its constraints, because it is unmanaged or blocked, at least in part.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use base::Score;
 
 use super::units::Unit;
-use super::{Board, Placement, ScoreReason, ScoreTable, possible};
+use super::{Board, Placement, ScoreReason, ScoreTable};
 use crate::constraints::{Colocation, ColocationIdx};
 use crate::node_map::{NodeMask, Scores};
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
@@ -173,7 +173,7 @@ pub(super) fn are_obeyed(board: &Board<'_>, unit: Unit) -> bool {
     let is_partner = |anchor: &Anchor| matches!(anchor.reason, ScoreReason::Prerequisite(_));
 
     // Planning stops the instances without a partner. That matters only if none is left, or if the unit needs one of them.
-    let clones = possible::supports(board, unit).into_iter().filter(is_clone);
+    let clones = board.relations.supports(unit).filter(is_clone);
     let inherited = clones.flat_map(|clone| anchors(board, clone)).filter(is_partner);
     anchors(board, unit).into_iter().chain(inherited).filter(Anchor::is_mandatory).all(|anchor| {
         let is_wanted = anchor.score == Score::INFINITY;

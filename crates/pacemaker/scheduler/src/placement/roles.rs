@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use base::Score;
 
 use super::primaries;
-use super::units::{Link, Unit};
+use super::units::Unit;
 use super::{Board, ScoreReason, ScoreStep, followers};
 use crate::config::QuorumPolicy;
 use crate::node_map::{NodeMap, NodeMask, Scores};
@@ -148,35 +148,18 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
 /// stopped dependent, so a promotion elsewhere would leave it stopped.
 fn partner_nodes(board: &Board<'_>, collective: ResourceIdx) -> NodeMask {
     let state = board.state;
-    let unit = Unit::Promoted(collective);
-    let mut nodes = NodeMask::default();
     if state.role(state.config.service(collective)) == Role::Promoted {
-        return nodes;
+        return NodeMask::default();
     }
 
-    let is_binding = |link: &&Link| board.placement.colocations[link.colocation].score == Score::INFINITY;
     let mut partners = BTreeSet::new();
-    for dependent in board.relations.dependents(unit).iter().filter(is_binding) {
-        // The first member of a group has the primaries of all members.
-        let chooser = match dependent.other {
-            Unit::Single(member) => Unit::Single(state.config.members(&state.config.top(member))[0]),
-            other => other,
-        };
-        for link in board.relations.of(chooser).primaries.iter().filter(is_binding) {
-            match link.other {
-                Unit::Single(primitive) => partners.insert((primitive, Role::Started)),
-                Unit::Promoted(other) => partners.insert((other, Role::Promoted)),
-                Unit::Instances(_) => continue,
-            };
+    for link in board.relations.dependents(Unit::Promoted(collective)) {
+        if board.placement.colocations[link.colocation].score == Score::INFINITY {
+            partners.extend(board.relations.supports(link.other.leader(state)));
         }
     }
-    for (partner, role) in partners {
-        let providers = state.config.primitives(partner).filter(|part| state.role(*part) == role);
-        for node in providers.filter_map(|part| lasting_node(board, part)) {
-            nodes.set(node, true);
-        }
-    }
-    nodes
+    let holders = partners.into_iter().flat_map(|partner| partner.holders(state));
+    NodeMask::of(holders.filter_map(|holder| lasting_node(board, holder)))
 }
 
 /// The current node of a primitive, if it and the other members of its group prefer that node to all others.

@@ -1,20 +1,20 @@
 //! The subjects of placement, and the relations between them.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use base::Score;
 
+use super::Placement;
 use crate::config::Kind;
-use crate::constraints::{Colocation, ColocationIdx, ColocationOrigin, Constraints, LocationIdx, Ordering};
-use crate::ids::{Idx, IndexVec};
-use crate::plan::Phase;
+use crate::constraints::{Colocation, ColocationIdx, ColocationOrigin, Constraints, LocationIdx};
+use crate::ids::Idx;
+use crate::plan::{Phase, Step};
+use crate::requirements::{Bond, Reach, Requirement};
 use crate::{ClusterState, ResourceIdx, Role};
 
-/// How much the connection of a guest prefers the host. It works from any cluster node.
-const CONNECTION_WITH_HOST: Score = Score::new(10_000);
-
 /// What one decision is about.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Unit {
     /// The node of a primitive that runs once. The first member of a group chooses for the others, which are its dependents.
     Single(ResourceIdx),
@@ -40,6 +40,24 @@ impl Unit {
 
     pub fn role(self) -> Option<Role> {
         matches!(self, Unit::Promoted(_)).then_some(Role::Promoted)
+    }
+
+    /// The primitives that have the unit's role now. Mere instances do not count, because they do not move for a dependent.
+    pub fn holders(self, state: &ClusterState) -> impl Iterator<Item = ResourceIdx> {
+        let role = self.role().unwrap_or(Role::Started);
+        let parts = state.config.primitives(self.resource());
+        parts.filter(move |part| !matches!(self, Unit::Instances(_)) && state.role(*part) >= role)
+    }
+
+    /// The unit that chooses the node of this one, and therefore has to obey its primaries too: in a group, the first member.
+    pub fn leader(self, state: &ClusterState) -> Unit {
+        let top = state.resource(state.config.top(self.resource()));
+        let first = top.children.first().filter(|_| top.as_group().is_some_and(|group| group.colocated));
+        first.map_or(self, |first| Unit::Single(*first))
+    }
+
+    fn of_step(state: &ClusterState, step: Step) -> Unit {
+        Unit::of(state, step.resource, (step.phase == Phase::Promote).then_some(Role::Promoted))
     }
 
     /// The unit that decides whether a resource has a role on a node. A group is complete with its last member.
@@ -71,7 +89,9 @@ pub(super) struct Neighbours {
     dependents: Vec<Link>,
     /// The units after which it is ordered and with which it is interleaved, so that it needs them on its own node.
     pub partners: Vec<Unit>,
-    /// The other units after which it is ordered. It needs them on some node.
+    /// The units that it needs on its own node for as long as it has its role, whether by a colocation or as partners.
+    supports: BTreeSet<Unit>,
+    /// The units that it needs on some node.
     pub prerequisites: Vec<Unit>,
     /// For a promoted role, its own location constraints.
     pub locations: Vec<LocationIdx>,
@@ -80,19 +100,18 @@ pub(super) struct Neighbours {
 pub(super) struct Relations(Vec<Neighbours>);
 
 impl Relations {
-    pub fn new(
-        state: &ClusterState,
-        constraints: &Constraints,
-        colocations: &IndexVec<ColocationIdx, Colocation>,
-    ) -> Relations {
+    pub fn new(state: &ClusterState, constraints: &Constraints, placement: &Placement) -> Relations {
+        let Placement { colocations, requirements, .. } = placement;
         let config = &state.config;
         let mut all = vec![Neighbours::default(); Unit::slots(state)];
         for (index, colocation) in colocations.enumerate() {
             link(state, &mut all, index, colocation);
         }
 
-        for ordering in constraints.orderings.iter().filter(|ordering| ordering.is_lasting()) {
-            add_prerequisites(state, &mut all, ordering);
+        for requirement in requirements {
+            if requirement.dependent.phase.raises_role() && requirement.prerequisite.phase.raises_role() {
+                require(state, &mut all, requirement);
+            }
         }
         for (index, location) in
             constraints.locations.enumerate().filter(|(_, location)| location.role == Some(Role::Promoted))
@@ -133,26 +152,39 @@ impl Relations {
         &self.of(Unit::Instances(unit.resource())).dependents
     }
 
+    /// The units that must have their roles on the node of this one.
+    pub fn supports(&self, unit: Unit) -> impl Iterator<Item = Unit> {
+        let instances = unit.role().map(|_| Unit::Instances(unit.resource()));
+        self.of(unit).supports.iter().copied().chain(instances)
+    }
+
     pub fn of(&self, unit: Unit) -> &Neighbours {
         &self.0[unit.slot()]
     }
 }
 
-fn add_prerequisites(state: &ClusterState, all: &mut [Neighbours], ordering: &Ordering) {
-    let unit = |resource, phase| match phase {
-        Phase::Promote if !state.config.can_be_promoted(state.config.service(resource)) => None,
-        _ => Some(Unit::of(state, resource, (phase == Phase::Promote).then_some(Role::Promoted))),
-    };
-    let leader = *state.config.members(&ordering.then).first().unwrap_or(&ordering.then);
-    let Some(dependent) = unit(leader, ordering.then_phase) else { return };
-
-    for &first in &ordering.first {
-        if state.config.are_interleaved(first, ordering.then) {
-            // This much also holds if a loop has the instances placed before the promotion of their partner.
-            all[Unit::of(state, ordering.then, None).slot()].partners.push(Unit::of(state, first, None));
-            all[dependent.slot()].partners.extend(unit(first, ordering.first_phase));
-        } else if state.config.top(first) != state.config.top(ordering.then) {
-            all[dependent.slot()].prerequisites.extend(unit(first, ordering.first_phase));
+/// Enters a requirement at the units whose nodes it limits.
+fn require(state: &ClusterState, all: &mut [Neighbours], requirement: &Requirement) {
+    let &Requirement { dependent, prerequisite, reach, bond } = requirement;
+    let first = Unit::of_step(state, prerequisite);
+    let is_external = state.config.top(dependent.resource) != state.config.top(prerequisite.resource);
+    for &member in state.config.members(&dependent.resource) {
+        let unit = Unit::of_step(state, dependent.phase.of(member));
+        match (reach, bond) {
+            (Reach::SameNode, Bond::Colocation(_)) => {
+                let subject = if is_external { unit.leader(state) } else { unit };
+                all[subject.slot()].supports.insert(first);
+            }
+            (Reach::SameNode, _) => {
+                all[unit.slot()].partners.push(first);
+                all[unit.slot()].supports.extend((bond == Bond::Lasting).then_some(first));
+                // This much also holds if a loop has the instances placed before the promotion of their partner.
+                let instances = &mut all[Unit::Instances(unit.resource()).slot()];
+                instances.partners.push(Unit::Instances(first.resource()));
+                instances.supports.insert(Unit::Instances(first.resource()));
+            }
+            (Reach::Anywhere, Bond::Lasting) if is_external => all[unit.slot()].prerequisites.push(first),
+            _ => {}
         }
     }
 }
@@ -161,19 +193,13 @@ fn add_prerequisites(state: &ClusterState, all: &mut [Neighbours], ordering: &Or
 /// attach to the last one, so they cannot move the group past a member that has no influence.
 fn link(state: &ClusterState, all: &mut [Neighbours], index: ColocationIdx, colocation: &Colocation) {
     let primary = Unit::of(state, colocation.primary, colocation.primary_role);
-    let influenced = match primary {
-        Unit::Promoted(collective) => Unit::Instances(collective),
-        unit => unit,
-    };
 
-    // The first member chooses the group's node, so it has to obey the primaries of the other members.
     let top = state.config.top(colocation.dependent);
-    if state.resource(top).as_group().is_some_and(|group| group.colocated)
-        && top != state.config.top(colocation.primary)
-        && let Some(&leader) = state.resource(top).children.first()
-        && ![top, leader].contains(&colocation.dependent)
+    let leader = Unit::Single(colocation.dependent).leader(state);
+    if top != state.config.top(colocation.primary)
+        && ![top, leader.resource()].contains(&colocation.dependent)
     {
-        all[Unit::Single(leader).slot()].primaries.push(Link { colocation: index, other: primary });
+        all[leader.slot()].primaries.push(Link { colocation: index, other: primary });
     }
 
     let is_spread = state.resource(colocation.dependent).as_group().is_some_and(|group| !group.colocated);
@@ -188,7 +214,9 @@ fn link(state: &ClusterState, all: &mut [Neighbours], index: ColocationIdx, colo
             all[dependent.slot()].primaries.push(Link { colocation: index, other: primary });
         }
         if chooses {
-            all[influenced.slot()].dependents.push(Link { colocation: index, other: dependent });
+            all[Unit::Instances(primary.resource()).slot()]
+                .dependents
+                .push(Link { colocation: index, other: dependent });
         }
     }
 }
@@ -199,35 +227,4 @@ fn confines_instances(state: &ClusterState, colocation: &Colocation) -> bool {
         && matches!(Unit::of(state, colocation.primary, colocation.primary_role), Unit::Instances(_));
     let is_never_promoted = state.resource(colocation.dependent).role_limit == Some(Role::Unpromoted);
     colocation.dependent_role == Some(Role::Unpromoted) && (is_with_all_instances || is_never_promoted)
-}
-
-/// The configured colocations, and those that groups, bundles and launchers imply.
-pub(super) fn all_colocations(
-    state: &ClusterState,
-    constraints: &Constraints,
-) -> IndexVec<ColocationIdx, Colocation> {
-    let mut all = constraints.colocations.clone();
-    for (index, resource) in state.config.resources.enumerate() {
-        if resource.as_group().is_some_and(|group| group.colocated) {
-            for pair in resource.children.windows(2) {
-                let influence = state.resource(pair[1]).critical;
-                all.push(Colocation {
-                    influence,
-                    ..Colocation::new(ColocationOrigin::Group, pair[1], pair[0])
-                });
-            }
-        }
-        for replica in resource.as_bundle().iter().flat_map(|bundle| &bundle.replicas) {
-            if let Some(ip) = replica.ip {
-                all.push(Colocation::new(ColocationOrigin::ReplicaAddress, ip, replica.container));
-            }
-        }
-        if let Some(launcher) =
-            resource.launcher.filter(|_| state.config.enclosing_connection(index).is_none())
-        {
-            let score = if state.config.is_in_bundle(index) { CONNECTION_WITH_HOST } else { Score::INFINITY };
-            all.push(Colocation { score, ..Colocation::new(ColocationOrigin::Launcher, index, launcher) });
-        }
-    }
-    all
 }

@@ -7,13 +7,14 @@ use cib_model::status::Record;
 
 use super::implications::Implications;
 use super::migrations::{self, Migrations};
-use super::needs::{Bond, Need, Scope};
+use super::needs::{Need, Scope};
 use super::{Obstacle, Outline, Phase, Solution, Step, goals};
 use crate::config::MultipleActive;
 use crate::constraints::Ordering;
 use crate::digest::Drift;
 use crate::observed::Migration;
 use crate::placement::{Placement, Target};
+use crate::requirements::Bond;
 use crate::{ClusterState, NodeIdx, Recheck, ResourceIdx, Role};
 
 /// Why a step is needed. Of several causes, the later variant is reported.
@@ -67,7 +68,6 @@ pub(super) fn solve(
     state: &ClusterState,
     placement: &Placement,
     outline: &Outline,
-    orderings: &[Ordering],
     needs: &[Need<'_>],
     shortfalls: &Solution<Obstacle>,
 ) -> (Solution<Cause>, Migrations) {
@@ -101,7 +101,7 @@ pub(super) fn solve(
             add_suspensions(state, rules, needs, shortfalls, &delays);
         }
 
-        let last_resorts = last_resorts(state, orderings, shortfalls);
+        let last_resorts = last_resorts(state, &placement.orderings, shortfalls);
         for need in needs {
             if !migrations.contains_key(&need.dependent.resource) {
                 let pair = [need.prerequisite.resource, state.config.top(need.dependent.resource)];

@@ -2,16 +2,19 @@
 //!
 //! Another partition or site takes these roles over without asking, so no ordering may prevent the stop or demotion.
 
-use base::Score;
-
 use super::implications::Implications;
 use super::{Phase, Solution, Step};
+use crate::ClusterState;
 use crate::config::QuorumPolicy;
-use crate::constraints::{Constraints, LossPolicy, OrderingKind, TicketConstraint};
-use crate::{ClusterState, Role};
+use crate::constraints::{Constraints, LossPolicy, TicketConstraint};
+use crate::requirements::{Bond, Reach, Requirement};
 
 /// The stops and demotions that a loss of quorum or of a ticket demands.
-pub(super) fn solve(state: &ClusterState, constraints: &Constraints) -> Solution<()> {
+pub(super) fn solve(
+    state: &ClusterState,
+    constraints: &Constraints,
+    requirements: &[Requirement],
+) -> Solution<()> {
     Solution::of(state, |rules| {
         for (index, resource) in state.config.resources.enumerate() {
             match state.quorum_restriction(index).filter(|_| resource.is_primitive()) {
@@ -32,45 +35,27 @@ pub(super) fn solve(state: &ClusterState, constraints: &Constraints) -> Solution
             rules.all(&[], phase.of(ticket.resource), ());
         }
         if constraints.tickets.iter().any(|ticket| is_lost(&ticket)) {
-            add_dependents(state, constraints, rules);
+            add_dependents(state, requirements, rules);
         }
     })
 }
 
 /// A ticket usually names only the base of a service, but the other site starts all of it.
-fn add_dependents(state: &ClusterState, constraints: &Constraints, rules: &mut Implications<Step, ()>) {
+fn add_dependents(state: &ClusterState, requirements: &[Requirement], rules: &mut Implications<Step, ()>) {
     for (index, resource) in state.config.resources.enumerate() {
         for phase in [Phase::Stop, Phase::Demote] {
             for &child in &resource.children {
                 rules.all(&[phase.of(index)], phase.of(child), ());
             }
         }
-        if resource.as_group().is_some() {
-            for pair in resource.children.windows(2) {
-                rules.all(&[Phase::Stop.of(pair[0])], Phase::Stop.of(pair[1]), ());
-            }
-        }
     }
 
-    // The dependents of a group need its last member.
-    let loss = |resource, phase: Phase| {
-        let last_member = state.config.members(&resource).last().copied();
-        phase.inverse().of(last_member.unwrap_or(resource))
-    };
-    for ordering in &constraints.orderings {
-        if ordering.kind == OrderingKind::Mandatory && ordering.is_symmetrical && ordering.at_least.is_none()
-        {
-            for &first in &ordering.first {
-                let then = ordering.then_phase.inverse().of(ordering.then);
-                rules.all(&[loss(first, ordering.first_phase)], then, ());
+    for &Requirement { dependent, prerequisite, reach, bond } in requirements {
+        if bond != Bond::Initial && matches!(reach, Reach::Anywhere | Reach::SameNode) {
+            // The dependents of a group need all its members.
+            for &member in state.config.members(&prerequisite.resource) {
+                rules.all(&[prerequisite.phase.inverse().of(member)], dependent.inverse(), ());
             }
-        }
-    }
-    for colocation in constraints.colocations.iter() {
-        if colocation.score == Score::INFINITY && colocation.dependent_role != Some(Role::Unpromoted) {
-            let primary = loss(colocation.primary, Phase::leading_to(colocation.primary_role));
-            let dependent = Phase::leading_to(colocation.dependent_role).inverse().of(colocation.dependent);
-            rules.all(&[primary], dependent, ());
         }
     }
 }

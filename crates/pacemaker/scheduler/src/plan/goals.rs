@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::needs::{Bond, Need, has_unmanaged_connection};
+use super::needs::{Need, has_unmanaged_connection};
 use super::obstacles::{add_collective, add_need};
 use super::{Cause, Obstacle, Phase, Solution, Step};
 use crate::config::QuorumPolicy;
 use crate::ids::IndexVec;
 use crate::observed::FenceReason;
 use crate::placement::{Placement, Target};
+use crate::requirements::Bond;
 use crate::{ClusterState, ResourceIdx, Role};
 
 /// The starts and promotions whose roles the resources will not have, if the `given` steps do not happen either.

@@ -20,6 +20,7 @@ mod probes;
 pub(crate) mod unfencing;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use base::Score;
 use cib_model::fast_hash::FastMap;
@@ -39,7 +40,7 @@ use crate::{ClusterState, NodeIdx, Recheck, ResourceIdx, Role};
 
 /// A configured or implied ordering.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct OrderingIdx(usize);
+pub struct OrderingIdx(pub(crate) usize);
 
 /// A phase of a resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -50,7 +51,7 @@ pub struct Step {
 
 impl Phase {
     /// The phase in which a resource takes the role that a constraint names.
-    fn leading_to(role: Option<Role>) -> Phase {
+    pub(crate) fn leading_to(role: Option<Role>) -> Phase {
         if role == Some(Role::Promoted) { Phase::Promote } else { Phase::Start }
     }
 
@@ -135,7 +136,7 @@ pub(crate) struct Outline {
 pub struct Plan {
     pub(crate) outline: Outline,
     /// The configured orderings and the implied ones.
-    pub(crate) orderings: Vec<Ordering>,
+    pub(crate) orderings: Arc<[Ordering]>,
     causes: Solution<Cause>,
     obstacles: Solution<Obstacle>,
     migrations: FastMap<ResourceIdx, Migration>,
@@ -144,14 +145,14 @@ pub struct Plan {
 
 pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placement) -> Plan {
     let mut recheck = constraints.recheck;
-    let orderings = needs::all_orderings(state, constraints);
-    let needs = needs::collect(state, placement, &orderings);
+    let orderings = Arc::clone(&placement.orderings);
+    let needs = needs::collect(state, placement);
 
     let mut due = BTreeSet::new();
     loop {
         let shortfalls = goals::shortfalls(state, placement, &needs, &due, &[]);
         let outline = outline(state, constraints, placement, &shortfalls, &mut recheck);
-        let (causes, migrations) = causes::solve(state, placement, &outline, &orderings, &needs, &shortfalls);
+        let (causes, migrations) = causes::solve(state, placement, &outline, &needs, &shortfalls);
 
         // The set only grows, so the loop ends.
         let known = due.len();
@@ -171,7 +172,7 @@ fn outline(
     shortfalls: &Solution<Obstacle>,
     recheck: &mut Recheck,
 ) -> Outline {
-    let forfeits = forfeits::solve(state, constraints);
+    let forfeits = forfeits::solve(state, constraints, &placement.requirements);
     let goals = goals::remaining(state, placement, shortfalls, &forfeits);
     let mut probes = probes::wanted(state, constraints, placement);
     let access = access::of_all(state, placement, &goals, &probes);

@@ -1,12 +1,12 @@
-//! Resolves mandatory relations to what each primitive needs of other resources.
+//! Applies the requirements to each primitive on its target node.
 
-use base::Score;
 use cib_model::fast_hash::FastMap;
 
 use super::{OrderingIdx, Phase, Step};
-use crate::constraints::{ColocationIdx, Constraints, Ordering, OrderingKind};
+use crate::constraints::Colocation;
 use crate::placement::Placement;
-use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
+use crate::requirements::{Bond, Reach, Requirement, performer};
+use crate::{ClusterState, NodeIdx, ResourceIdx};
 
 /// A step of a primitive is possible only after a step of other resources.
 pub(super) struct Need<'a> {
@@ -28,16 +28,6 @@ pub(super) enum Scope<'a> {
     AtLeast(usize, &'a [ResourceIdx], OrderingIdx),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Bond {
-    /// The prerequisite is needed only for the step itself.
-    Initial,
-    /// It is needed for as long as the dependent has its role, so it has to outlast that.
-    Lasting,
-    /// The dependent has its role only beside the prerequisite, but neither waits for the other.
-    Colocation(ColocationIdx),
-}
-
 impl Need<'_> {
     /// The steps that can satisfy the need, and how many of them must fail for it to be unmet.
     pub fn alternatives(&self) -> (Vec<Step>, usize) {
@@ -53,57 +43,15 @@ impl Need<'_> {
     }
 }
 
-/// The configured orderings, and those that groups, bundles and launchers imply. Their position in the configuration is lost.
-pub(super) fn all_orderings(state: &ClusterState, constraints: &Constraints) -> Vec<Ordering> {
-    let mut all = constraints.orderings.clone();
-    all.sort();
-    for ordering in all.iter_mut().filter(|ordering| relies_on_group(state, ordering)) {
-        ordering.at_least = Some(0);
-    }
-
-    for (index, resource) in state.config.resources.enumerate() {
-        if resource.as_group().is_some_and(|group| group.ordered) {
-            for pair in resource.children.windows(2) {
-                all.push(Ordering::new(pair[0], pair[1], Phase::Start));
-                if state.config.can_be_promoted(index) {
-                    all.push(Ordering::new(pair[0], pair[1], Phase::Promote));
-                }
-            }
-        }
-        for replica in resource.as_bundle().iter().flat_map(|bundle| &bundle.replicas) {
-            all.extend(replica.ip.map(|ip| Ordering::new(ip, replica.container, Phase::Start)));
-        }
-        if let Some(launcher) =
-            resource.launcher.filter(|_| state.config.enclosing_connection(index).is_none())
-        {
-            all.push(Ordering::new(launcher, index, Phase::Start));
-        }
-    }
-    all
-}
-
-/// Whether a running dependent has a group among its alternatives. Pacemaker counts even a stopped group, so a working cluster
-/// can lack all of them.
-fn relies_on_group(state: &ClusterState, ordering: &Ordering) -> bool {
-    let mut parts = ordering.first.iter().flat_map(|first| state.config.subtree(*first));
-    ordering.at_least.is_some()
-        && state.config.primitives(ordering.then).any(|primitive| state.role(primitive) > Role::Stopped)
-        && parts.any(|part| state.resource(part).as_group().is_some())
-}
-
-struct Collector<'a, 'b> {
-    state: &'b ClusterState,
-    placement: &'b Placement,
+struct Collector<'a> {
+    state: &'a ClusterState,
+    placement: &'a Placement,
     /// The instance that each clone or bundle is going to have on a node, or else has now.
     locals: FastMap<(ResourceIdx, NodeIdx), ResourceIdx>,
     needs: Vec<Need<'a>>,
 }
 
-pub(super) fn collect<'a>(
-    state: &ClusterState,
-    placement: &Placement,
-    orderings: &'a [Ordering],
-) -> Vec<Need<'a>> {
+pub(super) fn collect<'a>(state: &'a ClusterState, placement: &'a Placement) -> Vec<Need<'a>> {
     let mut collector = Collector { state, placement, locals: FastMap::default(), needs: Vec::new() };
     for collective in state.config.resources.indices() {
         for &instance in state.config.instances(collective) {
@@ -115,13 +63,11 @@ pub(super) fn collect<'a>(
         }
     }
 
-    for (index, ordering) in
-        orderings.iter().enumerate().filter(|(_, ordering)| ordering.kind == OrderingKind::Mandatory)
-    {
-        collector.add_ordering(OrderingIdx(index), ordering);
-    }
-    for index in placement.colocations.indices() {
-        collector.add_colocation(index);
+    for &requirement in &placement.requirements {
+        match requirement.bond {
+            Bond::Colocation(index) => collector.add_colocation(requirement, placement.colocation(index)),
+            Bond::Initial | Bond::Lasting => collector.add_ordering(requirement),
+        }
     }
     for &primitive in placement.decision_order() {
         collector.add_remote_node(primitive);
@@ -151,16 +97,6 @@ fn has_blocked_member(state: &ClusterState, primary: ResourceIdx, provider: Reso
     state.config.members(&group).iter().any(|member| state.resource_state(*member).is_abandoned())
 }
 
-/// The resource that performs a step. A bundle starts and stops with its containers, and changes its role with its primitive.
-fn performer(state: &ClusterState, step: Step) -> Option<ResourceIdx> {
-    match step.phase {
-        Phase::Start | Phase::Stop => Some(step.resource),
-        Phase::Promote | Phase::Demote => {
-            Some(state.config.service(step.resource)).filter(|service| state.config.can_be_promoted(*service))
-        }
-    }
-}
-
 /// The primitives that perform a step.
 fn primitives(state: &ClusterState, step: Step) -> Vec<ResourceIdx> {
     let Some(performer) = performer(state, step) else { return Vec::new() };
@@ -170,95 +106,51 @@ fn primitives(state: &ClusterState, step: Step) -> Vec<ResourceIdx> {
     }
 }
 
-impl<'a> Collector<'a, '_> {
-    fn add_ordering(&mut self, index: OrderingIdx, ordering: &'a Ordering) {
-        let state = self.state;
-        let bond = if ordering.is_symmetrical { Bond::Lasting } else { Bond::Initial };
-        for primitive in primitives(state, ordering.then_phase.of(ordering.then)) {
-            let dependent = ordering.then_phase.of(primitive);
-            if let Some((count, &first)) = ordering.at_least.zip(ordering.first.first()) {
-                self.needs.push(Need {
-                    dependent,
-                    prerequisite: ordering.first_phase.of(first),
-                    scope: Scope::AtLeast(count, &ordering.first, index),
-                    bond: Bond::Lasting,
-                    trigger: None,
-                });
-                continue;
+impl Collector<'_> {
+    fn add_ordering(&mut self, Requirement { dependent, prerequisite, reach, bond }: Requirement) {
+        let Collector { state, placement, .. } = *self;
+        let config = &state.config;
+        let first = prerequisite.resource;
+        let performer = performer(state, prerequisite).unwrap_or(first);
+        let uses_local = config.are_interleaved(first, dependent.resource)
+            || (!config.instances(first).is_empty() && config.instances(dependent.resource).is_empty());
+
+        for primitive in primitives(state, dependent) {
+            let site = placement.site(state, primitive).or_else(|| state.current_node(primitive));
+            let instance_of = |collective| self.locals.get(&(collective, site?)).copied();
+            let local = instance_of(performer);
+            let is_placed = local.is_some_and(|local| placement.site(state, local).is_some());
+            let scope = match reach {
+                Reach::Anywhere => Scope::Any,
+                Reach::AtLeast(count, index) => {
+                    Scope::AtLeast(count, &placement.orderings[index.0].first, index)
+                }
+                Reach::SameNodeIfPlaced if !is_placed => continue,
+                _ => Scope::SameNode(local),
+            };
+
+            let is_address = config.is_in_bundle(first)
+                && state.resource(primitive).launcher.is_none()
+                && state.resource(first).parent == state.resource(primitive).parent;
+            let restarts = bond == Bond::Lasting && !is_address && !matches!(reach, Reach::AtLeast(..));
+            let trigger = if uses_local { local } else { Some(performer) }.filter(|_| restarts);
+            let need = Need { dependent: dependent.phase.of(primitive), prerequisite, scope, bond, trigger };
+
+            // A container is of no use to its partner without the service in it.
+            if config.service(first) != performer && matches!(scope, Scope::SameNode(Some(_))) {
+                let inner = instance_of(config.service(first));
+                let trigger = inner.filter(|_| restarts);
+                self.needs.push(Need { scope: Scope::SameNode(inner), trigger, ..need });
             }
-
-            for &first in ordering.first.iter().filter(|first| **first != ordering.then) {
-                let prerequisite = ordering.first_phase.of(first);
-                // A member must not stop or restart for the later members of its own group.
-                if state.resource(ordering.then).parent == Some(first)
-                    && ordering.first_phase == ordering.then_phase
-                {
-                    continue;
-                }
-                let Some(performer) = performer(state, prerequisite) else { continue };
-                let site = self.placement.site(state, primitive).or_else(|| state.current_node(primitive));
-                let local = site.and_then(|site| self.locals.get(&(performer, site)).copied());
-                let is_interleaved = state.config.are_interleaved(first, ordering.then);
-                // The SAP guides rely on this: the database must start on a node whose topology agent has failed.
-                let has_partner = local.is_some_and(|local| self.placement.site(state, local).is_some());
-                if is_interleaved
-                    && !ordering.is_symmetrical
-                    && ordering.first_phase.raises_role()
-                    && !has_partner
-                {
-                    continue;
-                }
-
-                let scope = if is_interleaved && ordering.first_phase.raises_role() {
-                    Scope::SameNode(local)
-                } else {
-                    Scope::Any
-                };
-                let uses_local = is_interleaved
-                    || (!state.config.instances(first).is_empty()
-                        && state.config.instances(ordering.then).is_empty());
-                let is_address = state.config.is_in_bundle(first)
-                    && state.resource(primitive).launcher.is_none()
-                    && state.resource(first).parent == state.resource(primitive).parent;
-                let trigger = if uses_local { local } else { Some(performer) }
-                    .filter(|_| ordering.is_symmetrical && !is_address);
-                let need = Need { dependent, prerequisite, scope, bond, trigger };
-                if is_interleaved && [ordering.first_phase, ordering.then_phase] == [Phase::Promote; 2] {
-                    // Only a colocation makes a healthy primary follow the switchover of its partner.
-                    self.needs.push(Need { bond: Bond::Initial, ..need });
-                    self.needs.push(Need { scope: Scope::Any, ..need });
-                } else {
-                    self.needs.push(need);
-                }
-
-                // A container is of no use to its partner without the service in it.
-                let service = state.config.service(first);
-                if service != performer && matches!(scope, Scope::SameNode(Some(_))) {
-                    let inner = site.and_then(|site| self.locals.get(&(service, site)).copied());
-                    self.needs.push(Need {
-                        dependent,
-                        prerequisite,
-                        scope: Scope::SameNode(inner),
-                        bond,
-                        trigger: inner.filter(|_| ordering.is_symmetrical),
-                    });
-                }
-            }
+            self.needs.push(need);
         }
     }
 
     /// Placement has satisfied the colocation, unless it is part of a loop. Its primary can still turn out not to start.
-    fn add_colocation(&mut self, index: ColocationIdx) {
+    fn add_colocation(&mut self, requirement: Requirement, colocation: &Colocation) {
         let state = self.state;
-        let colocation = self.placement.colocation(index);
-        if !colocation.is_mandatory()
-            || !colocation.has_possible_roles(&state.config)
-            || colocation.dependent_role == Some(Role::Unpromoted)
-            || colocation.dependent == colocation.primary
-        {
-            return;
-        }
-        let is_positive = colocation.score > Score::ZERO;
+        let Requirement { dependent, prerequisite, reach, bond } = requirement;
+        let is_positive = reach != Reach::Apart;
         let providers =
             self.placement.providers(state, colocation.primary, colocation.primary_role, is_positive);
         let providers: FastMap<_, _> =
@@ -269,9 +161,7 @@ impl<'a> Collector<'a, '_> {
             _ => None,
         };
 
-        for primitive in
-            primitives(state, Phase::leading_to(colocation.dependent_role).of(colocation.dependent))
-        {
+        for primitive in primitives(state, dependent) {
             let Some(site) = self.placement.site(state, primitive) else { continue };
             let scope = match (is_positive, providers.get(&site)) {
                 // A blocked primitive still occupies its node, which is all that a colocation asks for.
@@ -286,19 +176,13 @@ impl<'a> Collector<'a, '_> {
                 }
                 // A blocked last member occupies the node too, so a stopped dependent needs only the members before it.
                 (true, Some(_)) if before_blocked.is_some() => Scope::SameNode(before_blocked),
-                (true, _) if !colocation.is_by_node() => Scope::Any,
+                (true, _) if reach == Reach::Anywhere => Scope::Any,
                 (true, provider) => Scope::SameNode(provider.copied()),
                 (false, Some(_)) => Scope::SameNode(None),
                 (false, None) => continue,
             };
-            let prerequisite = Phase::leading_to(colocation.primary_role).of(colocation.primary);
-            self.needs.push(Need {
-                dependent: Phase::leading_to(colocation.dependent_role).of(primitive),
-                prerequisite,
-                scope,
-                bond: Bond::Colocation(index),
-                trigger: None,
-            });
+            let dependent = dependent.phase.of(primitive);
+            self.needs.push(Need { dependent, prerequisite, scope, bond, trigger: None });
         }
     }
 

@@ -1,14 +1,13 @@
 //! Finds the steps that cannot happen in this transition.
 
-use base::Score;
-
 use super::implications::Implications;
 use super::migrations::Migrations;
-use super::needs::{Bond, Need, Scope};
+use super::needs::{Need, Scope};
 use super::{Access, Cause, OrderingIdx, Outline, Phase, Solution, Step, unfencing};
 use crate::config::QuorumPolicy;
-use crate::constraints::{Colocation, ColocationIdx};
+use crate::constraints::ColocationIdx;
 use crate::placement::Placement;
+use crate::requirements::{Bond, Reach, Requirement};
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 /// Why a step cannot happen. Of several obstacles, the later variant is reported.
@@ -105,10 +104,12 @@ pub(super) fn solve(
         for (clone, _) in state.config.resources.enumerate().filter(|(_, resource)| resource.is_promotable) {
             add_promotion_limit(state, causes, rules, clone);
         }
-        for colocation in
-            placement.colocations.iter().filter(|colocation| colocation.score == Score::MINUS_INFINITY)
-        {
-            add_separation(state, outline, causes, rules, colocation);
+        for requirement in placement.requirements.iter().filter(|one| one.reach == Reach::Apart) {
+            if let Bond::Colocation(index) = requirement.bond
+                && placement.colocation(index).primary_role != Some(Role::Unpromoted)
+            {
+                add_separation(state, outline, causes, rules, requirement);
+            }
         }
 
         // Its dependents keep running, so a resource that cannot migrate must not merely stop.
@@ -276,15 +277,9 @@ fn add_separation(
     outline: &Outline,
     causes: &Solution<Cause>,
     rules: &mut Rules,
-    colocation: &Colocation,
+    &Requirement { dependent, prerequisite, .. }: &Requirement,
 ) {
-    let sides =
-        [(colocation.dependent, colocation.dependent_role), (colocation.primary, colocation.primary_role)];
-    if sides.iter().any(|(_, role)| *role == Some(Role::Unpromoted)) {
-        return;
-    }
-    let [dependent, primary] = sides.map(|(resource, role)| Phase::leading_to(role).of(resource));
-    for (newcomer, occupant) in [(dependent, primary), (primary, dependent)] {
+    for (newcomer, occupant) in [(dependent, prerequisite), (prerequisite, dependent)] {
         for arrival in state.config.primitives(newcomer.resource).map(|part| newcomer.phase.of(part)) {
             let Some(goal) = outline.goals[arrival.resource].filter(|_| causes.has(arrival)) else {
                 continue;

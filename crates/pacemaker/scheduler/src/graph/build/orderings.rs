@@ -23,7 +23,7 @@ pub(super) fn add(draft: &mut Draft<'_>) {
         .map(|resource| config.top(resource))
         .collect();
 
-    for ordering in &draft.plan.orderings {
+    for ordering in draft.plan.orderings.iter() {
         let then = ordering.then_phase.of(ordering.then);
         let strength =
             if ordering.kind == OrderingKind::Mandatory { Strength::Required } else { Strength::Preferred };

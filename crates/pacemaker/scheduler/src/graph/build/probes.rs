@@ -125,7 +125,7 @@ fn await_guests(draft: &mut Draft<'_>) {
 /// A dependent that is found active has to stop before its prerequisite does.
 fn precede_stops(draft: &mut Draft<'_>, probes: &Probes) {
     let state = draft.state;
-    for ordering in &draft.plan.orderings {
+    for ordering in draft.plan.orderings.iter() {
         let then = ordering.then_phase.of(ordering.then);
         for first in ordering.first.iter().map(|first| ordering.first_phase.of(*first)) {
             let inverse = ordering.is_symmetrical.then_some((then.inverse(), first.inverse()));

@@ -4,9 +4,9 @@ use base::Task;
 use cib_model::fast_hash::FastMap;
 
 use super::{Action, Draft, Strength, Work};
-use crate::constraints::OrderingKind;
 use crate::observed::Migration;
 use crate::plan::{Access, Obstacle, Phase, Step};
+use crate::requirements::Bond;
 use crate::{NodeIdx, ResourceIdx};
 
 pub(super) fn add(draft: &mut Draft<'_>, primitive: ResourceIdx) {
@@ -86,25 +86,15 @@ fn nodes(draft: &Draft<'_>, step: Step) -> Vec<NodeIdx> {
 /// A dependent that is blocked on the node may still use what a migration has left there.
 fn has_blocked_dependent(draft: &Draft<'_>, primitive: ResourceIdx, node: NodeIdx) -> bool {
     let state = draft.state;
-    let group = state
-        .resource(primitive)
-        .parent
-        .map(|parent| state.resource(parent))
-        .filter(|parent| parent.as_group().is_some_and(|group| group.ordered));
-    let later_members = group
-        .into_iter()
-        .flat_map(|group| &group.children)
-        .copied()
-        .skip_while(|member| *member != primitive);
-    let orderings = draft.plan.orderings.iter().filter(|ordering| {
-        ordering.kind == OrderingKind::Mandatory
-            && ordering.is_symmetrical
-            && ordering.first_phase == Phase::Start
-            && ordering.first.contains(&primitive)
-    });
-
-    later_members
-        .chain(orderings.flat_map(|ordering| state.config.primitives(ordering.then)))
+    let requirements = draft.placement.requirements.iter();
+    requirements
+        .filter(|one| one.bond == Bond::Lasting && one.prerequisite == Phase::Start.of(primitive))
+        .flat_map(|one| {
+            // The later members of a group need the earlier ones.
+            let dependent = one.dependent.resource;
+            let whole = state.config.group_of(dependent).unwrap_or(dependent);
+            state.config.subtree(whole).skip_while(move |part| *part != dependent)
+        })
         .map(|dependent| state.resource_state(dependent))
         .any(|dependent| dependent.blocked.is_some() && dependent.active_on.contains(&node))
 }
