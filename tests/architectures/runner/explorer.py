@@ -36,7 +36,9 @@ class Explorer:
         reference = settle(self.reference, start)
         identity = hash((*reference.plans, *start.faults.items()))
 
-        if identity in self.seen:
+        # If the last node crashes, nothing fences it, and the model would count its resources as running.
+        has_crashed = any(" crashes " in event for event in events) and not reference.cluster.nodes_that_are("online")
+        if identity in self.seen or has_crashed:
             return reference
         self.seen.add(identity)
 

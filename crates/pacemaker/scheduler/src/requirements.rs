@@ -125,8 +125,20 @@ pub(crate) fn performer(state: &ClusterState, step: Step) -> Option<ResourceIdx>
 pub(crate) fn all_orderings(state: &ClusterState, constraints: &Constraints) -> Vec<Ordering> {
     let mut all = constraints.orderings.clone();
     all.sort();
-    for ordering in all.iter_mut().filter(|ordering| relies_on_group(state, ordering)) {
-        ordering.at_least = Some(0);
+    let optional: Vec<_> =
+        constraints.orderings.iter().filter(|one| one.kind == OrderingKind::Optional).collect();
+    for ordering in all.iter_mut() {
+        if relies_on_group(state, ordering) {
+            ordering.at_least = Some(0);
+        }
+        // Pacemaker can ignore an ordering that repeats an optional one, so a working cluster can have it in a loop.
+        if let [first] = ordering.first[..]
+            && (state.has_failed(first) || state.role_limit(first) == Role::Stopped)
+            && optional.contains(&&Ordering { kind: OrderingKind::Optional, ..ordering.clone() })
+            && precedes(&constraints.orderings, ordering.then, first)
+        {
+            ordering.is_symmetrical = false;
+        }
     }
 
     for (index, resource) in state.config.resources.enumerate() {
@@ -148,6 +160,19 @@ pub(crate) fn all_orderings(state: &ClusterState, constraints: &Constraints) -> 
         }
     }
     all
+}
+
+/// Whether a chain of mandatory orderings leads from the start of one resource to that of another.
+fn precedes(orderings: &[Ordering], first: ResourceIdx, then: ResourceIdx) -> bool {
+    let is_strict = |one: &&Ordering| {
+        one.kind == OrderingKind::Mandatory && one.is_symmetrical && one.then_phase == Phase::Start
+    };
+    let mut unused: Vec<_> = orderings.iter().filter(is_strict).collect();
+    let mut unvisited = vec![first];
+    while let Some(resource) = unvisited.pop_if(|resource| *resource != then) {
+        unvisited.extend(unused.extract_if(.., |one| one.first.contains(&resource)).map(|one| one.then));
+    }
+    !unvisited.is_empty()
 }
 
 /// Whether a running dependent has a group among its alternatives. Pacemaker counts even a stopped group, so a working cluster

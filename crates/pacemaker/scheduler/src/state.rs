@@ -145,6 +145,16 @@ impl ClusterState {
             && (self.config.has_fence_device || !self.config.options.fencing_enabled)
     }
 
+    /// Whether a part of a resource has at least this role, and the cluster cannot change that.
+    pub(crate) fn is_stuck_in(&self, resource: ResourceIdx, role: Role) -> bool {
+        self.config.primitives(resource).any(|part| !self.is_controlled(part) && self.role(part) >= role)
+    }
+
+    /// Whether any primitive of a resource has failed.
+    pub(crate) fn has_failed(&self, resource: ResourceIdx) -> bool {
+        self.config.primitives(resource).any(|part| self.resource_state(part).failed)
+    }
+
     /// The highest role that `target-role` and its failures leave to a primitive.
     pub(crate) fn role_limit(&self, primitive: ResourceIdx) -> Role {
         // A remote node shuts down by having its connection stopped.

@@ -3,6 +3,7 @@
 use base::Score;
 use scheduler::constraints::Colocation;
 use scheduler::placement::{ScoreReason, ScoreStep};
+use scheduler::plan::{Phase, Step};
 use scheduler::{NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 
@@ -53,14 +54,18 @@ struct Source {
 
 fn source_of(schedule: &Schedule, node: NodeIdx, reason: ScoreReason) -> Option<Source> {
     match reason {
-        ScoreReason::Dependent { banned, .. } => {
-            let (resource, role) = schedule.placement.excluded_by(banned?, node).unwrap_or((banned?, None));
-            role.and_then(|_| banned_promotion(schedule, resource, node))
-                .or_else(|| banned_from(schedule, resource, node))
-        }
+        ScoreReason::Dependent { banned, .. } => excluded_by(schedule, Phase::Start.of(banned?), node)
+            .or_else(|| banned_from(schedule, banned?, node)),
         ScoreReason::Primary(index) => banned_primary(schedule, schedule.placement.colocation(index), node),
         _ => None,
     }
+}
+
+/// The ban for which the scheduler has found a node impossible for a start or promotion.
+fn excluded_by(schedule: &Schedule, step: Step, node: NodeIdx) -> Option<Source> {
+    let Step { resource, phase } = schedule.placement.excluded_by(&schedule.state, step, node)?;
+    let of_role = banned_promotion(schedule, resource, node).filter(|_| phase == Phase::Promote);
+    of_role.or_else(|| banned_from(schedule, resource, node))
 }
 
 /// The first step that bans a resource, or that a clone has softened to a low score.
@@ -91,7 +96,12 @@ fn banned_primary(schedule: &Schedule, colocation: &Colocation, node: NodeIdx) -
         return None;
     }
     let primary = colocation.primary;
+    if let Some(source) = excluded_by(schedule, Phase::leading_to(colocation.primary_role).of(primary), node)
+    {
+        return Some(source);
+    }
 
+    // The ban is the primary's own, or has arisen during placement.
     if colocation.primary_role == Some(Role::Promoted)
         && let Some(source) = banned_promotion(schedule, primary, node)
     {

@@ -84,16 +84,7 @@ impl Ordering {
 
     /// A mandatory and symmetrical ordering of the same phase of two resources.
     pub fn new(first: ResourceIdx, then: ResourceIdx, phase: Phase) -> Ordering {
-        Ordering {
-            first: vec![first],
-            first_phase: phase,
-            at_least: None,
-            is_sequence: false,
-            then,
-            then_phase: phase,
-            kind: OrderingKind::Mandatory,
-            is_symmetrical: true,
-        }
+        Style::DEFAULT.ordering(&[first], phase, then, phase)
     }
 }
 

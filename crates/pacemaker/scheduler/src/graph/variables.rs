@@ -43,6 +43,7 @@ pub(super) fn of(schedule: &Schedule, clone: ResourceIdx) -> Table {
     for phase in Phase::ALL {
         let actions = primitives
             .iter()
+            .filter(|primitive| !schedule.plan.is_resumed(phase.of(**primitive)))
             .flat_map(|primitive| graph.actions_of(*primitive))
             .filter(|(_, action)| action.work == Work::Role(phase));
         add(
@@ -57,15 +58,10 @@ pub(super) fn of(schedule: &Schedule, clone: ResourceIdx) -> Table {
     let all = || state.config.node_order.iter().copied();
     let table = placement.scores(clone);
     let bundle = state.resource(clone).parent;
+    let is_orphan = |connection| state.resource(connection).is_orphan;
     let is_allowed = |node: &NodeIdx| match state.node(*node).replica {
         Some((owner, _)) => Some(owner) == bundle,
-        None if state
-            .node(*node)
-            .connection
-            .is_some_and(|connection| state.resource(connection).is_orphan) =>
-        {
-            false
-        }
+        None if state.node(*node).connection.is_some_and(is_orphan) => false,
         None if bundle.is_some() => state.config.options.symmetric,
         None => table.score(*node).is_some() && !table.has_reason(*node, ScoreReason::ExclusiveDiscovery),
     };

@@ -176,22 +176,22 @@ fn by_precedence(board: &Board<'_>) -> Vec<ResourceIdx> {
         });
         let is_balanced = state.config.options.placement_strategy == PlacementStrategy::Balanced;
         nodes.sort_by_key(|node| {
+            let capacity: i64 = board.placement.remaining[*node].iter().map(|(_, amount)| amount).sum();
             (
                 !board.placement.is_available(*node),
-                Reverse(
-                    is_balanced.then(|| {
-                        board.placement.remaining[*node].iter().map(|(_, amount)| amount).sum::<i64>()
-                    }),
-                ),
+                Reverse(is_balanced.then_some(capacity)),
                 board.rank[*node],
             )
         });
         order.sort_by_cached_key(|top| {
             let scores = scores_with_primaries(board, *top);
             let score = |node| scores.get(node).unwrap_or(Score::MINUS_INFINITY);
-            let here = board.current_node(*top).map_or(Score::MINUS_INFINITY, score);
+            // What a failed migration has left on its target gives no claim to that node.
+            let own = state.resource_state(*top);
+            let failed_on = own.active_on.iter().copied().filter(|_| own.needs_stop);
+            let here = failed_on.chain(board.current_node(*top)).map(score).min();
             let elsewhere: Vec<_> = nodes.iter().copied().map(score).collect();
-            Reverse((state.resource(*top).priority, here, elsewhere))
+            Reverse((state.resource(*top).priority, here.unwrap_or(Score::MINUS_INFINITY), elsewhere))
         });
     }
     order.sort_by_key(|top| !state.resource(*top).is_connection);

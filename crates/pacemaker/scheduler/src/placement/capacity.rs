@@ -24,13 +24,7 @@ impl Amounts {
         Amounts(table.iter().map(|(name, text)| (name.clone(), amount(text))).collect())
     }
 
-    /// What a primitive, a group or one instance of a clone or bundle consumes.
-    pub(super) fn needed_by(state: &ClusterState, resource: ResourceIdx) -> Amounts {
-        let mut sum = Amounts::default();
-        sum.add_demand(state, resource);
-        sum
-    }
-
+    /// Adds what a primitive, a group or one instance of a clone or bundle consumes.
     fn add_demand(&mut self, state: &ClusterState, resource: ResourceIdx) {
         let members = state.config.members(state.config.instances(resource).first().unwrap_or(&resource));
         for &member in members {
@@ -78,8 +72,13 @@ pub(super) fn is_limited(board: &Board<'_>) -> bool {
     board.state.config.options.placement_strategy != PlacementStrategy::Default
 }
 
+/// The available nodes that have no room for a primitive.
+pub(super) fn full_for(board: &Board<'_>, primitive: ResourceIdx) -> NodeMask {
+    exhausted(board, &Amounts::of(&board.state.resource(primitive).utilization))
+}
+
 /// The available nodes that cannot take a demand any more.
-pub(super) fn exhausted(board: &Board<'_>, demand: &Amounts) -> NodeMask {
+fn exhausted(board: &Board<'_>, demand: &Amounts) -> NodeMask {
     if !is_limited(board) || demand.0.is_empty() {
         return NodeMask::default();
     }

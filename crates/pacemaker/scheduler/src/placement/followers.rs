@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::{INFINITY, Score};
 
-use super::capacity::{self, Amounts};
+use super::capacity;
 use super::primaries::{Anchor, prefer_instances, zone};
 use super::units::{Link, Unit};
 use super::{Board, ScoreReason, ScoreTable, table};
@@ -82,6 +82,17 @@ struct Path {
     reversals: u32,
     /// Each colocation on the way demands the same node.
     is_binding: bool,
+    round: Round,
+}
+
+/// The order in which followers count. A later one cannot take the last node from an earlier one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Round {
+    Mandatory,
+    /// It needs a switchover, which must not strand a follower that can stay.
+    Leaving,
+    /// The way to it has an optional colocation, or it can run nowhere.
+    Optional,
 }
 
 /// Which scores of the followers count.
@@ -135,17 +146,19 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
     // The unit could stay only where it has a score.
     let occupied = NodeMask::of(board.occupied_nodes(unit).filter(|node| scores.get(*node).is_some()));
 
-    // A follower counts once, so a mandatory way to it has to be found before an optional one.
-    let mut optional = VecDeque::new();
-    let mut is_mandatory_done = false;
-    loop {
-        is_mandatory_done |= paths.is_empty();
-        let Some(path) = paths.pop().or_else(|| optional.pop_front()) else { break };
-        // One that can run nowhere must not take the last node from one that can run.
+    let mut deferred = BTreeMap::<Round, VecDeque<Path>>::new();
+    while let Some(path) = paths.pop().or_else(|| deferred.values_mut().find_map(VecDeque::pop_front)) {
         let possible = board.placement.possible.nodes(path.last.other);
-        let is_hopeless = possible.count() == 0 && !matches!(unit, Unit::Instances(_));
-        if (path.optional_links > 0 || is_hopeless) && !is_mandatory_done {
-            optional.push_back(path);
+        let round = match unit {
+            _ if path.optional_links > 0 => Round::Optional,
+            Unit::Single(_) | Unit::Promoted(_) if possible.count() == 0 => Round::Optional,
+            Unit::Promoted(_) if path.is_binding && occupied.nodes().any(|node| !possible.get(node)) => {
+                Round::Leaving
+            }
+            _ => Round::Mandatory,
+        };
+        if round > path.round {
+            deferred.entry(round).or_default().push_back(Path { round, ..path });
             continue;
         }
 
@@ -315,6 +328,7 @@ fn extend(board: &Board<'_>, unit: Unit, path: Option<Path>, paths: &mut Vec<Pat
         paths.push(Path {
             first: path.map_or(link.colocation, |path| path.first),
             last: link,
+            round: path.map_or(Round::Mandatory, |path| path.round),
             weight: weight * f64::from(colocation.score.value()) / f64::from(INFINITY),
             optional_links: path.map_or(0, |path| path.optional_links)
                 + u32::from(!colocation.is_mandatory()),
@@ -402,7 +416,7 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Sc
         && path.is_binding
         && let Some(current) = board.current_node(primitive)
     {
-        let exhausted = capacity::exhausted(board, &Amounts::needed_by(board.state, primitive));
+        let exhausted = capacity::full_for(board, primitive);
         if !exhausted.get(current)
             && board.placement.is_available(current)
             && scores.get(current) >= Some(Score::ZERO)

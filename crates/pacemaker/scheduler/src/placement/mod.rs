@@ -18,6 +18,7 @@ mod units;
 
 use std::cell::OnceCell;
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use base::Score;
@@ -38,6 +39,7 @@ use crate::constraints::{self, Colocation, ColocationIdx, Constraints};
 use crate::ids::IndexVec;
 use crate::node_map::{NodeMask, Scores};
 use crate::observed::FenceReason;
+use crate::plan::Step;
 use crate::requirements::{self, Requirement};
 use crate::{ClusterState, Messages, NodeIdx, ResourceIdx, Role};
 
@@ -58,6 +60,8 @@ pub struct Placement {
     pub(crate) orderings: Arc<[constraints::Ordering]>,
     pub(crate) requirements: Vec<Requirement>,
     possible: Possible,
+    /// See [`possible::separations`].
+    pub(crate) separations: BTreeSet<[Step; 2]>,
     available: NodeMask,
     remaining: IndexVec<NodeIdx, Amounts>,
     decided: Vec<ResourceIdx>,
@@ -69,6 +73,7 @@ impl Placement {
         let config = &state.config;
         let colocations = requirements::all_colocations(state, constraints);
         let orderings = requirements::all_orderings(state, constraints);
+        let is_available = |node| state.node_state(node).is_available() && !is_leaving(state, node);
         Placement {
             targets: IndexVec::filled(None, config.resources.len()),
             tables: own_scores(state, constraints),
@@ -76,13 +81,10 @@ impl Placement {
             requirements: requirements::resolve(state, &orderings, &colocations),
             colocations,
             orderings: orderings.into(),
-            available: config
-                .nodes
-                .indices()
-                .map(|node| state.node_state(node).is_available() && !is_leaving(state, node))
-                .collect(),
+            available: config.nodes.indices().map(is_available).collect(),
             remaining: state.observed.nodes.iter().map(|node| Amounts::of(&node.capacity)).collect(),
             possible: Possible::default(),
+            separations: BTreeSet::new(),
             decided: Vec::new(),
             messages: Messages::default(),
         }
@@ -113,10 +115,9 @@ impl Placement {
         &self.colocations[index]
     }
 
-    /// The resource and role whose own ban makes a node impossible for a dependent, however many constraints lie between them.
-    pub fn excluded_by(&self, dependent: ResourceIdx, node: NodeIdx) -> Option<(ResourceIdx, Option<Role>)> {
-        let origin = self.possible.origin(Unit::Single(dependent), node)?;
-        Some((origin.resource(), origin.role()))
+    /// The start or promotion whose own ban makes a node impossible for a dependent, however many constraints lie between them.
+    pub fn excluded_by(&self, state: &ClusterState, dependent: Step, node: NodeIdx) -> Option<Step> {
+        self.possible.origin(Unit::of_step(state, dependent), node).map(Unit::step)
     }
 
     /// Whether the node takes resources. A remote node does if its connection has a target.
@@ -172,6 +173,7 @@ pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
     let agenda = Agenda::new(&board);
     board.turns = agenda.turns;
     board.placement.possible = Possible::new(&board, &agenda.mandatory_first);
+    board.placement.separations = possible::separations(&board, &agenda.mandatory_first);
 
     // In a loop, precedence decides which colocation is passed over, unless that defeats a mandatory constraint.
     if agenda.by_precedence != agenda.mandatory_first {

@@ -11,6 +11,7 @@ use base::Score;
 use super::units::Unit;
 use super::{Board, followers, roles};
 use crate::node_map::{NodeMap, NodeMask};
+use crate::plan::Step;
 use crate::{NodeIdx, ResourceIdx, Role};
 
 #[derive(Debug, Clone, Default)]
@@ -76,6 +77,30 @@ impl Possible {
     pub fn nodes(&self, unit: Unit) -> &NodeMask {
         &self.masks[unit.slot()]
     }
+}
+
+/// The pairs of otherwise unrelated primaries of one dependent, in which the first cannot have its role on the present node of
+/// the second. Each is given as the step that leads to its role.
+pub(super) fn separations(board: &Board<'_>, units: &[Unit]) -> BTreeSet<[Step; 2]> {
+    let is_possible = |unit, node| board.placement.possible.nodes(unit).get(node);
+    let mut pairs = BTreeSet::new();
+    // The slot at the bottom of each unit's stack.
+    let mut bases: Vec<_> = (0..Unit::slots(board.state)).collect();
+    for &unit in units {
+        let primaries = || board.relations.supports(unit).filter(|one| !matches!(one, Unit::Instances(_)));
+        for free in primaries() {
+            bases[unit.slot()] = bases[free.slot()];
+            for node in board
+                .occupied_nodes(free)
+                .filter(|node| is_possible(free, *node) && !is_possible(unit, *node))
+            {
+                let mut others = primaries().filter(|other| bases[other.slot()] != bases[free.slot()]);
+                let banned = others.find(|other| !is_possible(*other, node));
+                pairs.extend(banned.map(|banned| [banned.step(), free.step()]));
+            }
+        }
+    }
+    pairs
 }
 
 /// The nodes of a unit that does not obey its constraints, because it is unmanaged or blocked, at least in part.

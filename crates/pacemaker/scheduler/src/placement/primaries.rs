@@ -32,10 +32,9 @@ impl Placement {
             // A dependent can use another instance instead of one of which any member has been given up.
             let is_abandoned = members.iter().any(|member| state.resource_state(*member).is_abandoned());
             // A blocked group that is promoted keeps the promotion, so its dependents would have nowhere to go.
-            let is_stuck =
-                |member: &ResourceIdx| !state.is_controlled(*member) && state.role(*member) == Role::Promoted;
-            let keeps_promotion =
-                role == Some(Role::Promoted) && members.len() > 1 && members.iter().any(is_stuck);
+            let keeps_promotion = role == Some(Role::Promoted)
+                && members.len() > 1
+                && state.is_stuck_in(*instance, Role::Promoted);
             if needs_all && *instance != subject && is_abandoned && !keeps_promotion {
                 return None;
             }

@@ -100,13 +100,7 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
     add_preferences(board, collective, &mut candidates);
 
     // A promoted instance that the cluster cannot demote uses up a promotion, whatever its score.
-    let is_stuck = |instance: ResourceIdx| {
-        state
-            .config
-            .members(&instance)
-            .iter()
-            .any(|member| !state.is_controlled(*member) && state.role(*member) == Role::Promoted)
-    };
+    let is_stuck = |instance| state.is_stuck_in(instance, Role::Promoted);
     let mut count = clone.children.iter().filter(|instance| is_stuck(**instance)).count();
     let mut per_node = NodeMap::<u32>::default();
     let partners = partner_nodes(board, collective);
@@ -152,12 +146,15 @@ fn partner_nodes(board: &Board<'_>, collective: ResourceIdx) -> NodeMask {
         return NodeMask::default();
     }
 
+    let unit = Unit::Promoted(collective);
     let mut partners = BTreeSet::new();
-    for link in board.relations.dependents(Unit::Promoted(collective)) {
+    for link in board.relations.dependents(unit) {
         if board.placement.colocations[link.colocation].score == Score::INFINITY {
             partners.extend(board.relations.supports(link.other.leader(state)));
         }
     }
+    // One that follows the role itself comes along.
+    partners.retain(|partner| board.relations.supports(partner.leader(state)).all(|other| other != unit));
     let holders = partners.into_iter().flat_map(|partner| partner.holders(state));
     NodeMask::of(holders.filter_map(|holder| lasting_node(board, holder)))
 }

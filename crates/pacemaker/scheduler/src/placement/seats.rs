@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use base::Score;
 use cib_model::fast_hash::FastMap;
 
-use super::capacity::{self, Amounts};
+use super::capacity;
 use super::primaries::{self, Anchor};
 use super::units::Unit;
 use super::{Board, ScoreReason, ScoreTable, followers, own, roles};
@@ -66,7 +66,8 @@ pub(super) fn place(board: &mut Board<'_>, collective: ResourceIdx) {
     let share = ((seating.vacancies / node_count.max(1)).max(1) as u32).min(seating.node_max);
     applicants.retain(|applicant| {
         // A failed container restarts anyway, so it may as well take the best seat.
-        let is_free = state.resource(collective).as_bundle().is_some() && applicant.has_failed(board);
+        let is_free =
+            state.resource(collective).as_bundle().is_some() && state.has_failed(applicant.instance);
         let stays = applicant.is_fixed(board) || (!is_free && seating.may_stay(board, applicant, share));
         if stays {
             seating.seat(board, applicant, applicant.current);
@@ -248,26 +249,14 @@ fn softened(score: Score, amount: Option<Score>) -> Score {
 impl Applicant {
     /// Whether it is active and outside the cluster's control.
     fn is_fixed(&self, board: &Board<'_>) -> bool {
-        let state = board.state;
-        state
-            .config
-            .members(&self.instance)
-            .iter()
-            .any(|member| !state.is_controlled(*member) && state.role(*member) > Role::Stopped)
+        board.state.is_stuck_in(self.instance, Role::Started)
     }
 
     /// A unique instance that has failed and cannot be recovered provides no service, so it must not keep another one off its node.
     fn is_written_off(&self, board: &Board<'_>) -> bool {
-        board.state.resource(self.leader).is_unique && self.is_fixed(board) && self.has_failed(board)
-    }
-
-    fn has_failed(&self, board: &Board<'_>) -> bool {
-        board
-            .state
-            .config
-            .members(&self.instance)
-            .iter()
-            .any(|member| board.state.resource_state(*member).failed)
+        board.state.resource(self.leader).is_unique
+            && self.is_fixed(board)
+            && board.state.has_failed(self.instance)
     }
 
     fn claim(&self, board: &Board<'_>) -> Claim {
@@ -277,7 +266,7 @@ impl Applicant {
         let seat = self.current.filter(|node| self.domain.get(*node));
         let best = || table.scores_on(&self.domain).runs().filter_map(|(_, score)| score).max();
         let is_container = state.config.is_in_bundle(self.instance);
-        let is_healthy = self.current.is_none() || !self.has_failed(board);
+        let is_healthy = self.current.is_none() || !state.has_failed(self.instance);
         let is_failed_container = is_container && !is_healthy;
         let is_banned =
             self.current.is_some_and(|node| board.own_scores[self.leader].get(node) < Some(Score::ZERO));
@@ -325,7 +314,7 @@ impl Seating {
         if !capacity::is_limited(board) {
             return has_room;
         }
-        let exhausted = capacity::exhausted(board, &Amounts::needed_by(board.state, applicant.leader));
+        let exhausted = capacity::full_for(board, applicant.leader);
         has_room.combine(&exhausted, |has_room, is_exhausted| has_room && !is_exhausted)
     }
 
@@ -363,7 +352,7 @@ impl Seating {
     }
 
     fn seat(&mut self, board: &mut Board<'_>, applicant: &Applicant, node: Option<NodeIdx>) {
-        let exhausted = capacity::exhausted(board, &Amounts::needed_by(board.state, applicant.leader));
+        let exhausted = capacity::full_for(board, applicant.leader);
         let table = &mut board.placement.tables[applicant.leader];
         table.confine(&board.placement.available, ScoreReason::NodeUnavailable);
         table.update(&self.taken, ScoreReason::NodeLimit, |score, taken| {
@@ -396,10 +385,7 @@ impl Seating {
         if let Some(nodes) = within {
             table.confine(&nodes, ScoreReason::NodeLimit);
         }
-        table.exclude(
-            &capacity::exhausted(board, &Amounts::needed_by(board.state, part)),
-            ScoreReason::Capacity,
-        );
+        table.exclude(&capacity::full_for(board, part), ScoreReason::Capacity);
 
         let options = board.options(&table);
         board.placement.tables[part] = table;

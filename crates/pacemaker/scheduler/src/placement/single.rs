@@ -1,6 +1,6 @@
 //! Chooses the node of a primitive that runs once.
 
-use super::capacity::{self, Amounts};
+use super::capacity;
 use super::units::Unit;
 use super::{Board, ScoreReason, followers, own, primaries};
 use crate::ResourceIdx;
@@ -19,7 +19,7 @@ pub(super) fn place(board: &mut Board<'_>, primitive: ResourceIdx) {
     primaries::prefer_instances(board, unit, &mut table);
     let mut full = NodeMask::default();
     if state.is_controlled(primitive) {
-        full = capacity::exhausted(board, &Amounts::needed_by(state, primitive));
+        full = capacity::full_for(board, primitive);
     }
 
     // Without a choice there is nobody to ask, which keeps a long chain linear.

@@ -56,7 +56,11 @@ impl Unit {
         first.map_or(self, |first| Unit::Single(*first))
     }
 
-    fn of_step(state: &ClusterState, step: Step) -> Unit {
+    pub fn step(self) -> Step {
+        Phase::leading_to(self.role()).of(self.resource())
+    }
+
+    pub fn of_step(state: &ClusterState, step: Step) -> Unit {
         Unit::of(state, step.resource, (step.phase == Phase::Promote).then_some(Role::Promoted))
     }
 

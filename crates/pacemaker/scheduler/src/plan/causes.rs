@@ -49,16 +49,13 @@ pub(super) fn drift(
         state.activity(primitive).filter(|presence| state.node_state(presence.node).is_available())
     {
         let record = presence.activation.map(|record| Record::new(state.config.cib.element(record)));
-        worst = worst.max(
-            match record.map(|record| {
-                super::subject(state, placement, primitive, presence.node).drift(state, record, recheck)
-            }) {
-                _ if presence.has_other_agent => Drift::Fundamental,
-                // A reload could overtake the start.
-                Some(Drift::Reloadable) if presence.pending == Some(Task::Start) => Drift::Fundamental,
-                drift => drift.unwrap_or(Drift::None),
-            },
-        );
+        let subject = super::subject(state, placement, primitive, presence.node);
+        worst = worst.max(match record.map(|record| subject.drift(state, record, recheck)) {
+            _ if presence.has_other_agent => Drift::Fundamental,
+            // A reload could overtake the start.
+            Some(Drift::Reloadable) if presence.pending == Some(Task::Start) => Drift::Fundamental,
+            drift => drift.unwrap_or(Drift::None),
+        });
     }
     worst
 }
@@ -145,12 +142,8 @@ fn add_cold_move(
         parts = vec![need.prerequisite.resource];
     }
 
-    for part in parts {
-        rules.all(
-            &[need.prerequisite.inverse(), Phase::Start.of(part)],
-            Phase::Start.of(primitive),
-            Cause::Move,
-        );
+    for start in parts.into_iter().map(|part| Phase::Start.of(part)) {
+        rules.all(&[need.prerequisite.inverse(), start], Phase::Start.of(primitive), Cause::Move);
     }
 }
 
@@ -165,14 +158,11 @@ fn last_resorts(
     for ordering in orderings.iter().filter(|ordering| {
         ordering.is_sequence && [ordering.first_phase, ordering.then_phase] == [Phase::Start; 2]
     }) {
-        if !state.config.primitives(ordering.then).any(|primitive| state.resource_state(primitive).failed) {
-            continue;
-        }
-
         let mut left = ordering.first.clone();
         left.retain(|first| !shortfalls.has(Phase::Start.of(*first)));
         if let [only] = left[..]
             && ordering.is_early_alternative(only)
+            && state.has_failed(ordering.then)
         {
             pairs.insert([ordering.then, only]);
         }

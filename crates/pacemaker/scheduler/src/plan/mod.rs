@@ -51,7 +51,7 @@ pub struct Step {
 
 impl Phase {
     /// The phase in which a resource takes the role that a constraint names.
-    pub(crate) fn leading_to(role: Option<Role>) -> Phase {
+    pub fn leading_to(role: Option<Role>) -> Phase {
         if role == Some(Role::Promoted) { Phase::Promote } else { Phase::Start }
     }
 
@@ -249,6 +249,16 @@ impl Plan {
     /// Whether the step is part of the transition.
     pub fn performs(&self, step: Step) -> bool {
         self.causes.has(step) && !self.obstacles.has(step)
+    }
+
+    /// Whether the step is needed, but cannot happen.
+    pub(crate) fn is_held_up(&self, step: Step) -> bool {
+        self.causes.has(step) && self.obstacles.has(step)
+    }
+
+    /// Whether the action of a step only awaits a start that an earlier transition has announced and begun.
+    pub(crate) fn is_resumed(&self, step: Step) -> bool {
+        step.phase == Phase::Start && !self.causes.has(step)
     }
 
     pub fn migration(&self, primitive: ResourceIdx) -> Option<Migration> {

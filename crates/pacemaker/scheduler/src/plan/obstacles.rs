@@ -140,12 +140,8 @@ pub(super) fn solve(
 
 /// Whether the step would take a resource outside the cluster's control out of a role that it has.
 fn is_stuck(state: &ClusterState, step: Step) -> bool {
-    let has_role = match step.phase {
-        Phase::Stop => state.role(step.resource) > Role::Stopped,
-        Phase::Demote => state.role(step.resource) == Role::Promoted,
-        Phase::Start | Phase::Promote => false,
-    };
-    has_role && !state.is_controlled(step.resource)
+    let role = if step.phase == Phase::Demote { Role::Promoted } else { Role::Started };
+    !step.phase.raises_role() && state.is_stuck_in(step.resource, role)
 }
 
 /// A resource on a node that can be neither reached nor fenced may go on running there.
@@ -220,7 +216,8 @@ fn add_reverse(
             let is_dispensable = !is_beside && (lacks_quorum || is_cut_off || (holds_back && is_instance));
 
             // A blocked dependent gives way to a failure or a loss of quorum, unless both are plain primitives.
-            let is_urgent = || has_failed_member(state, step.resource) || (lacks_quorum && !is_interleaved);
+            let whole = state.config.group_of(step.resource).unwrap_or(step.resource);
+            let is_urgent = || state.has_failed(whole) || (lacks_quorum && !is_interleaved);
             let gives_way = if is_blocked {
                 is_urgent() && (is_instance || state.resource(leaving.resource).parent.is_some())
             } else {
@@ -243,12 +240,6 @@ fn is_restart(state: &ClusterState, outline: &Outline, step: Step) -> bool {
     })
 }
 
-/// Whether a primitive or another member of its group has failed.
-fn has_failed_member(state: &ClusterState, primitive: ResourceIdx) -> bool {
-    let whole = state.config.group_of(primitive).unwrap_or(primitive);
-    state.config.primitives(whole).any(|member| state.resource_state(member).failed)
-}
-
 /// Placement has given the promotion of a demoted instance to another, so that one has to wait for the demotion.
 fn add_promotion_limit(
     state: &ClusterState,
@@ -257,12 +248,8 @@ fn add_promotion_limit(
     clone: ResourceIdx,
 ) {
     let [demotions, promotions] = [Phase::Demote, Phase::Promote].map(|phase| {
-        state
-            .config
-            .primitives(clone)
-            .map(|primitive| phase.of(primitive))
-            .filter(|step| causes.has(*step))
-            .collect::<Vec<_>>()
+        let steps = state.config.primitives(clone).map(|primitive| phase.of(primitive));
+        steps.filter(|step| causes.has(*step)).collect::<Vec<_>>()
     });
     for demotion in demotions {
         for &promotion in &promotions {
@@ -284,11 +271,8 @@ fn add_separation(
             let Some(goal) = outline.goals[arrival.resource].filter(|_| causes.has(arrival)) else {
                 continue;
             };
-            for part in state
-                .config
-                .primitives(occupant.resource)
-                .filter(|part| state.resource_state(*part).active_on.contains(&goal.node))
-            {
+            let is_there = |part: &ResourceIdx| state.resource_state(*part).active_on.contains(&goal.node);
+            for part in state.config.primitives(occupant.resource).filter(is_there) {
                 let departure = occupant.phase.inverse().of(part);
                 rules.all(&[departure], arrival, Obstacle::Awaits(departure));
             }

@@ -56,7 +56,8 @@ fn enclose(draft: &mut Draft<'_>, step: Step, parts: &[ResourceIdx]) {
     }
 
     let whole = draft.state.resource(resource);
-    if whole.as_clone().is_some() && whole.notify && (whole.is_promotable || phase != Phase::Demote) {
+    let is_announced = (whole.is_promotable || phase != Phase::Demote) && !draft.plan.is_resumed(step);
+    if whole.as_clone().is_some() && whole.notify && is_announced {
         let [announce, announced] = notify(draft, resource, Round { phase, is_after: false });
         let [report, reported] = notify(draft, resource, Round { phase, is_after: true });
         draft.require(&[announced], &[entry]);

@@ -166,9 +166,7 @@ fn is_for_other_role(
     let resource = state.resource(primitive);
     let own = state.resource_state(primitive);
     // A step that does not happen must not leave the resource unwatched.
-    let is_held_up = Phase::ALL
-        .iter()
-        .any(|phase| plan.cause(phase.of(primitive)).is_some() && !plan.performs(phase.of(primitive)));
+    let is_held_up = Phase::ALL.iter().any(|phase| plan.is_held_up(phase.of(primitive)));
     let is_ignored =
         has_twin(resource, operation) || (!resource.is_unique && suits(operation, Role::Stopped));
     if is_held_up || is_ignored || own.blocked.is_some() {
@@ -292,10 +290,9 @@ fn changed_posts(draft: &Draft<'_>, primitive: ResourceIdx) -> Vec<Post> {
 /// The node of a healthy instance whose demotion is obstructed. An earlier transition may have cancelled its monitor already.
 fn held_post(draft: &Draft<'_>, primitive: ResourceIdx) -> Option<Post> {
     let Draft { state, plan, .. } = *draft;
-    let demotion = Phase::Demote.of(primitive);
     let own = state.resource_state(primitive);
     let [node] = own.active_on[..] else { return None };
-    let is_held = plan.cause(demotion).is_some() && !plan.performs(demotion);
+    let is_held = plan.is_held_up(Phase::Demote.of(primitive));
     (is_held && !own.failed && *plan.access(node) == plan::Access::Direct).then(|| Post {
         node,
         role: Role::Promoted,
@@ -312,11 +309,9 @@ fn active_post(draft: &Draft<'_>, primitive: ResourceIdx) -> Option<Post> {
         return None;
     }
 
-    let reaches_role = [Phase::Demote, Phase::Promote]
-        .iter()
-        .all(|phase| plan.cause(phase.of(primitive)).is_none() || plan.performs(phase.of(primitive)));
+    let is_held_up = [Phase::Demote, Phase::Promote].iter().any(|phase| plan.is_held_up(phase.of(primitive)));
     let connection = state.node(node).connection.map(|connection| Phase::Start.of(connection));
-    if !reaches_role
+    if is_held_up
         || !(plan.access(node).is_usable() || reconnects(draft, node))
         || connection.is_some_and(|start| plan.obstacle(start).is_some())
     {

@@ -143,13 +143,8 @@ fn order_fencing(
         // The other parts and copies may hang in their stop while the node holds its locks.
         let whole = state.config.outermost(primitive);
         if draft.actions[call].work == Work::Role(Phase::Stop) {
-            draft.order(
-                &[fencing],
-                &draft.select(whole, |action| {
-                    action.work == Work::Role(Phase::Stop) && action.node != Some(node)
-                }),
-                Strength::Preferred,
-            );
+            let is_other_stop = |one: &Action| one.work == Work::Role(Phase::Stop) && one.node != Some(node);
+            draft.order(&[fencing], &draft.select(whole, is_other_stop), Strength::Preferred);
             if draft.actions[call].is_pseudo {
                 collectives::report_loss(draft, fencing, primitive, node);
             }
@@ -160,13 +155,10 @@ fn order_fencing(
     for &(activation, primitive) in activations {
         let may_be_there =
             !state.is_known(primitive, node) && draft.placement.scores(primitive).score(node).is_some();
-        if state.resource(primitive).requires_fencing() {
-            draft.order(
-                &[fencing],
-                &[activation],
-                if is_guest { Strength::Preferred } else { Strength::Required },
-            );
-        } else if may_be_there {
+        let requires_fencing = state.resource(primitive).requires_fencing();
+        if requires_fencing && !is_guest {
+            draft.require(&[fencing], &[activation]);
+        } else if requires_fencing || may_be_there {
             draft.order(&[fencing], &[activation], Strength::Preferred);
         }
     }

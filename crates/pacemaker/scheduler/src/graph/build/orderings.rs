@@ -9,6 +9,7 @@ use crate::config::PlacementStrategy;
 use crate::constraints::OrderingKind;
 use crate::ids::IndexVec;
 use crate::plan::{Access, Phase, Step};
+use crate::requirements::Bond;
 use crate::{NodeIdx, ResourceIdx, Role};
 
 pub(super) fn add(draft: &mut Draft<'_>) {
@@ -51,6 +52,14 @@ pub(super) fn add(draft: &mut Draft<'_>) {
             if then.phase == Phase::Start && !draft.spans.contains_key(&then) {
                 draft.order_steps(first, Phase::Promote.of(then.resource), Strength::Speculative);
             }
+            // The dependents of a promotion wait for its prerequisite even if the promotion is not repeated.
+            if then.phase == Phase::Promote && strength == Strength::Required && draft.plan.performs(first) {
+                for later in &draft.placement.requirements {
+                    if later.prerequisite == then && later.bond == Bond::Lasting {
+                        draft.order_steps(first, later.dependent, Strength::Speculative);
+                    }
+                }
+            }
             if ordering.is_symmetrical {
                 // An optional ordering protects the start above all. What runs in a fenced guest stops only with the launcher.
                 let gives_way = strength != Strength::Required
@@ -58,12 +67,16 @@ pub(super) fn add(draft: &mut Draft<'_>) {
                     || is_already_lost(draft, first.resource)
                     || (fencers.contains(&draft.state.config.top(first.resource))
                         && !draft.state.resource(then.resource).is_connection);
-                draft.order_steps(
-                    then.inverse(),
-                    first.inverse(),
-                    if gives_way { Strength::Helpful } else { strength },
-                );
+                let strength = if gives_way { Strength::Helpful } else { strength };
+                draft.order_steps(then.inverse(), first.inverse(), strength);
             }
+        }
+    }
+
+    // A primary that moves to join another one stays until that has arrived, because the move is pointless if it fails.
+    for &[banned, free] in &draft.placement.separations {
+        if draft.spans.contains_key(&free) && !draft.state.has_failed(free.resource) {
+            draft.order_steps(banned, free.inverse(), Strength::Speculative);
         }
     }
     separate(draft);
@@ -74,8 +87,7 @@ pub(super) fn add(draft: &mut Draft<'_>) {
 
 /// Whether one of two resources has failed, and not both start again. A loop of alternatives must not prevent their stops.
 fn ends_failure(draft: &Draft<'_>, starts: [Step; 2]) -> bool {
-    let mut parts = starts.iter().flat_map(|start| draft.state.config.primitives(start.resource));
-    parts.any(|part| draft.state.resource_state(part).failed)
+    starts.iter().any(|start| draft.state.has_failed(start.resource))
         && !starts.iter().all(|start| draft.spans.contains_key(start))
 }
 
@@ -183,31 +195,41 @@ fn make_way(draft: &mut Draft<'_>, leaving: Step, arriving: Step, is_by_node: bo
 
 /// A node has room for what arrives only after the departures.
 fn release_capacity(draft: &mut Draft<'_>) {
-    let mut stops: IndexVec<NodeIdx, Vec<ActionIdx>> =
-        IndexVec::filled(Vec::new(), draft.state.config.nodes.len());
+    let Draft { state, placement, .. } = *draft;
+    let mut stops = IndexVec::<NodeIdx, _>::filled(Vec::new(), state.config.nodes.len());
     let mut starts = stops.clone();
-    for (index, action) in draft.actions.enumerate() {
-        let Some((primitive, node)) = action.resource.zip(action.node) else { continue };
-        match action.work {
-            _ if draft.state.resource(primitive).utilization.is_empty() => {}
-            Work::Role(Phase::Stop) => stops[node].push(index),
-            Work::Role(Phase::Start) => starts[node].push(index),
-            _ => {}
+    let mut targets = Vec::new();
+    for &primitive in placement.decision_order() {
+        for &index in &draft.by_resource[primitive] {
+            match (&draft.actions[index].work, draft.actions[index].node) {
+                _ if state.resource(primitive).utilization.is_empty() => {}
+                (Work::Role(Phase::Stop), Some(node)) => stops[node].push(index),
+                (Work::Role(Phase::Start), Some(node)) => {
+                    starts[node].push(index);
+                    targets.push(node);
+                }
+                _ => {}
+            }
         }
     }
-    for node in stops.indices().filter(|node| !stops[*node].is_empty() && !starts[*node].is_empty()) {
+
+    // In a loop the later edge gives way, so the resource that is placed first is the last to overload a node.
+    for node in targets {
+        let stops = std::mem::take(&mut stops[node]);
+        if stops.is_empty() {
+            continue;
+        }
         let vacated =
             draft.push(Action { work: Work::Vacated, resource: None, node: Some(node), is_pseudo: true });
-        draft.require(&stops[node], &[vacated]);
+        draft.require(&stops, &[vacated]);
 
         // If resources swap nodes, one cannot wait. That must be one which fits beside those that have yet to leave.
-        let demand =
-            |action: &ActionIdx| Some(&draft.state.resource(draft.actions[*action].resource?).utilization);
-        let mut free = draft.placement.remaining_capacity(node).clone();
+        let demand = |action: &ActionIdx| Some(&state.resource(draft.actions[*action].resource?).utilization);
+        let mut free = placement.remaining_capacity(node).clone();
         for arrival in starts[node].iter().filter_map(demand) {
             free.add(arrival);
         }
-        for departure in stops[node].iter().filter_map(demand) {
+        for departure in stops.iter().filter_map(demand) {
             free.consume(departure);
         }
         let (fitting, waiting): (Vec<_>, Vec<_>) = starts[node]

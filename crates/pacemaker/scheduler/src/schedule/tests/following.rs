@@ -120,3 +120,35 @@ fn a_follower_that_can_run_nowhere_does_not_strand_another() {
         .ban("ip", "n2");
     assert_eq!(calls(&example.schedule()), ["start fs n1", "start ip n1"]);
 }
+
+#[test]
+fn a_switchover_for_one_follower_does_not_strand_another() {
+    for [leaving, staying] in [["app", "ip"], ["ip", "app"]] {
+        let example = Example::default()
+            .running("fs", "")
+            .running("app", "")
+            .running("ip", "")
+            .with_promoted_db("fs", "INFINITY")
+            .colocate("app", "fs")
+            .colocate("ip", "fs")
+            .ban(leaving, "n1")
+            .ban(staying, "n2");
+        assert_eq!(calls(&example.schedule()), [format!("stop {leaving} n1")]);
+    }
+}
+
+/// Pacemaker moves only the banned primary, so a failure of that move must not interrupt the other one.
+#[test]
+fn a_primary_joins_another_only_after_that_has_arrived() {
+    for (banned, sequence) in
+        [("ip", ["ip_start_0 n2", "db_demote_0 n1"]), ("db-clone", ["db_promote_0 n2", "ip_stop_0 n1"])]
+    {
+        let example = Example::default()
+            .running("ip", "")
+            .running("web", "")
+            .with_promoted_db("web", "INFINITY")
+            .colocate("web", "ip")
+            .ban(banned, "n1");
+        assert_sequence(&example.schedule(), &sequence);
+    }
+}

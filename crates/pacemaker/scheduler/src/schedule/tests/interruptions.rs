@@ -99,26 +99,46 @@ fn a_group_migrates_while_its_prerequisite_starts_on_a_third_node() {
 }
 
 #[test]
-fn a_swap_begins_with_the_migration_that_fits() {
+fn a_swap_begins_with_the_migration_that_fits_or_is_less_important() {
     let example = Example { options: "placement-strategy=utilization", ..Example::default() }
-        .primitive("a", "allow-migrate=true")
+        .primitive("a", "allow-migrate=true priority=1")
         .primitive("b", "allow-migrate=true")
         .started("a", 1, 0)
         .started("b", 2, 0)
         .prefer("a", "n2")
         .prefer("b", "n1");
-    for (small, large, sequence) in [
-        ("n1", "n2", ["a_stop_0 n1", "b_migrate_to_0 n2"]),
-        ("n2", "n1", ["b_stop_0 n2", "a_migrate_to_0 n1"]),
+    for (first, second, sequence) in [
+        ("1", "2", ["a_stop_0 n1", "b_migrate_to_0 n2"]),
+        ("1", "1", ["b_stop_0 n2", "a_migrate_to_0 n1"]),
+        ("2", "1", ["b_stop_0 n2", "a_migrate_to_0 n1"]),
     ] {
         let schedule = edited(&example, |cib| {
-            for (kind, id, memory) in
-                [("node", small, "1"), ("node", large, "2"), ("primitive", "a", "1"), ("primitive", "b", "1")]
-            {
+            for (kind, id, memory) in [
+                ("node", "n1", first),
+                ("node", "n2", second),
+                ("primitive", "a", "1"),
+                ("primitive", "b", "1"),
+            ] {
                 let set = cib.append_with(element(cib, kind, id), "utilization", &[("id", "u")]);
                 cib.append_with(set, "nvpair", &[("id", "p"), ("name", "memory"), ("value", memory)]);
             }
         });
         assert_sequence(&schedule, &sequence);
     }
+}
+
+#[test]
+fn the_dependent_of_a_primary_starts_after_the_prerequisite_of_the_promotion() {
+    let example = Example::default().primitive("booth", "").primitive("ip", "");
+    let example = example.order_with("db-clone", "ip", "first-action='promote' then-action='start'");
+    let schedule = with_primary_after(example.prefer("booth", "n2").prefer("ip", "n1"), "booth");
+    assert_sequence(&schedule, &["booth_start_0 n2", "ip_start_0 n1"]);
+}
+
+#[test]
+fn a_start_in_flight_is_not_announced_again() {
+    let mut example =
+        Example::default().cloned("db", "notify=true").started("db", 1, 0).started("db", 2, 193);
+    example.history[1] = example.history[1].replace("op-status='0'", "op-status='-1'");
+    assert_eq!(calls(&example.schedule()), ["start db n2"]);
 }

@@ -93,3 +93,22 @@ fn too_many_colocations_of_dependents_give_a_warning() {
         assert_eq!(warns(&example.schedule(), "more than 20000 colocations"), is_too_large);
     }
 }
+
+/// In the loop, the expectation is that of Pacemaker 3.0.
+#[test]
+fn an_ordering_that_repeats_an_optional_one_gives_way_only_in_a_loop() {
+    for (meta, results, expected) in [
+        ("target-role=Stopped", "start=0@1", &["stop a n1"][..]),
+        ("", "start=0@1 monitor=1@2", &["start a n1", "stop a n1"]),
+    ] {
+        let example = Example::default()
+            .primitive("a", meta)
+            .primitive("b", "")
+            .order_with("a", "b", "kind='Optional'")
+            .order("a", "b")
+            .recorded("a", 1, results)
+            .started("b", 1, 0);
+        assert_sequence(&example.schedule(), &["b_stop_0 n1", "a_stop_0 n1"]);
+        assert_eq!(completed(&example.order("b", "a").schedule()), expected);
+    }
+}
