@@ -239,35 +239,41 @@ impl Snapshot {
         let options = Settings { now_s: outside.now_s, zone: outside.zone, ..Settings::default() };
         scheduler::check_input(cib)?;
         let cib = &secrets::masked(cib.clone());
-        if outside.omits_health {
-            let cluster = ClusterState::read(cib.clone(), &options);
-            let mut snapshot = Snapshot::read(&cluster, outside);
-            if !resources::wants_reasons(&snapshot.resources) && !warnings::may_be_displaced(&snapshot) {
-                snapshot.find(&cluster, None, &Trials::new(&cluster), outside);
-                return Ok(snapshot);
-            }
+
+        // The scheduler's own state anticipates its decisions, such as a fencing for a lost ticket.
+        let cluster = ClusterState::read(cib.clone(), &options);
+        let mut snapshot = Snapshot::read(cib, &cluster, outside);
+        if outside.omits_health
+            && !resources::wants_reasons(&snapshot.resources)
+            && !warnings::may_be_displaced(&snapshot)
+        {
+            snapshot.find(&cluster, None, &Trials::new(&cluster), outside);
+        } else {
+            snapshot.assess(&cluster, &schedule(cib.clone(), &options)?, outside);
         }
-        Ok(Snapshot::of_schedule(&schedule(cib.clone(), &options)?, outside))
+        Ok(snapshot)
     }
 
     /// For a caller that has run the scheduler, and masks the secrets itself.
     pub fn of_schedule(schedule: &Schedule, outside: &Outside) -> Snapshot {
-        let cluster = &schedule.state;
-        let trials = Trials::new(cluster);
-        let mut facts = outside.published.facts.clone();
-        facts.fencing_gap = status::protection::fencing_gap(cluster);
-
-        let mut snapshot = Snapshot::read(cluster, outside);
-        snapshot.health = Health::with_trials(schedule, &facts, &trials);
-        resources::give_reasons(&mut snapshot.resources, schedule);
-        resources::give_health(&mut snapshot.resources, &snapshot.health);
-        snapshot.find(cluster, Some(schedule), &trials, outside);
+        let mut snapshot = Snapshot::read(&schedule.state.config.cib, &schedule.state, outside);
+        snapshot.assess(&schedule.state, schedule, outside);
         snapshot
     }
 
+    fn assess(&mut self, cluster: &ClusterState, schedule: &Schedule, outside: &Outside) {
+        let trials = Trials::new(&schedule.state);
+        let mut facts = outside.published.facts.clone();
+        facts.fencing_gap = status::protection::fencing_gap(cluster);
+
+        self.health = Health::with_trials(schedule, &facts, &trials);
+        resources::give_reasons(&mut self.resources, schedule);
+        resources::give_health(&mut self.resources, &self.health);
+        self.find(cluster, Some(schedule), &trials, outside);
+    }
+
     /// Everything but the health, the reasons and the findings.
-    fn read(cluster: &ClusterState, outside: &Outside) -> Snapshot {
-        let cib: &Document = &cluster.config.cib;
+    fn read(cib: &Document, cluster: &ClusterState, outside: &Outside) -> Snapshot {
         let fencing = secrets::masked_history(outside.fencing.clone(), cib);
         let root = cib.root_element();
         let text = |name: &str| root.attr(name).unwrap_or_default().to_string();
@@ -347,7 +353,7 @@ impl Snapshot {
         if let Some(schedule) = schedule {
             // In a CIB that ACLs have filtered, constraints seem to refer to missing resources.
             if cib.root_element().attr("epoch").is_some() {
-                found.extend(warnings::configuration_errors(cluster, &schedule.constraints));
+                found.extend(warnings::configuration_errors(&schedule.state, &schedule.constraints));
             }
             let stopped = causes::stopped(self, schedule, &mut found);
             found.extend(stopped);

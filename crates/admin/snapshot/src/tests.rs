@@ -503,14 +503,23 @@ fn a_dependent_has_the_cause_of_the_database_that_is_not_promoted() {
         <primitive id='log' class='ocf' provider='heartbeat' type='Dummy'/></clone>\
         <primitive id='app' class='ocf' provider='heartbeat' type='Dummy'/></resources>";
     let colocation = "<rsc_colocation id='x' rsc='app' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/></constraints>";
+    // Without a digest, the instance would be restarted.
+    let started = LOG.replace("call-id", "op-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8' call-id");
     let cib = CIB
         .replace("</resources>", resources)
         .replace("</constraints>", colocation)
-        .replace("</lrm_resources>", &format!("{LOG}</lrm_resources>"));
+        .replace("</lrm_resources>", &format!("{started}</lrm_resources>"));
 
     let mut problems = of_text(&cib, &Outside::default()).health.problems;
     problems.retain(|it| it.explanation.as_ref().is_some_and(|text| text.contains("no promotion score")));
     assert_eq!(Vec::from_iter(problems.iter().flat_map(|it| &it.resource)), ["log", "app"]);
+}
+
+#[test]
+fn the_state_does_not_anticipate_the_loss_policy_of_a_ticket() {
+    let ticket = "<rsc_ticket id='t' rsc='ip' ticket='site' loss-policy='freeze'/></constraints>";
+    let snapshot = of_text(&CIB.replace("</constraints>", ticket), &Outside::default());
+    assert!(snapshot.resource("ip").unwrap().is_managed);
 }
 
 #[test]

@@ -292,3 +292,9 @@ pub struct Report {
     /// For how long the new faults had lasted when they were reported.
     pub waited_ms: u64,
 }
+
+/// Why a check does not pass, for a sentence that already says that it failed.
+#[must_use]
+pub fn check_failure(result: &cib_model::vip::CheckResult<'_>) -> Option<String> {
+    result.problem().map(|text| text.trim_start_matches("the check fails: ").into())
+}

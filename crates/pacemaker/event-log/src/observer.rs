@@ -81,7 +81,7 @@ impl Observer {
         if !self.failed_checks.remove(&key) {
             self.failed_checks.insert(key);
         }
-        Some(Event::Check { resource: resource.into(), node, failure: result.problem() })
+        Some(Event::Check { resource: resource.into(), node, failure: crate::health::check_failure(&result) })
     }
 
     /// The events for the operation results in a message.

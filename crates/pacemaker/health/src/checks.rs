@@ -114,8 +114,7 @@ fn describe_failure(vip: &vip::VirtualIp<'_>, result: &vip::CheckResult<'_>) -> 
         .checks
         .iter()
         .filter(|it| it.resource.parameter("check").or(it.resource.parameter("command")).is_some());
-    match result.reason {
-        Some(reason) if service_checks.count() > 1 => Some(format!("{}: {reason}", result.check)),
-        _ => result.problem(),
-    }
+    let failure = event_log::health::check_failure(result)?;
+    let is_ambiguous = result.reason.is_some() && service_checks.count() > 1;
+    Some(if is_ambiguous { format!("{}: {failure}", result.check) } else { failure })
 }

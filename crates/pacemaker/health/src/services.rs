@@ -90,7 +90,8 @@ impl Service<'_> {
     /// The only node on which it serves. A guest node does not count, because it fails over with its container.
     fn holder(&self) -> Option<NodeIdx> {
         let [holder] = self.serving()[..] else { return None };
-        (!self.state.node(holder).is_guest() && self.state.nodes().count() > 1).then_some(holder)
+        let hosts = self.state.nodes().filter(|(node, _)| !node.is_guest());
+        (!self.state.node(holder).is_guest() && hosts.count() > 1).then_some(holder)
     }
 
     fn promoted_max(&self) -> usize {
@@ -537,14 +538,29 @@ impl<'a, 't> Assessment<'a, 't> {
             .state
             .nodes()
             .filter(|(node, it)| !node.is_guest() && it.is_online_and_clean() && !it.active.is_empty());
-        let others = hosts.filter(|_| self.state.node(holder).is_cluster_node()).map(|(node, _)| &*node.name);
+        let stays =
+            self.state.node(holder).is_cluster_node() && !self.is_planned(service, service.serving_role());
+        let others = hosts.filter(|_| stays).map(|(node, _)| &*node.name);
         let lost = std::iter::once(own)
             .chain(others)
             .find(|node| !self.survives(service, node, Repair::Nothing) && !self.is_tied(service, node))?;
 
-        let is_expected =
-            !self.survives(service, lost, Repair::Faults) && self.survives(service, lost, Repair::Absences);
-        let mut problem = if is_expected { expected } else { self.obstacle(service, Reason::NoFailover) };
+        // The present transition stops or demotes it anyway.
+        if self.count(service, None, Repair::Nothing, service.serving_role()) == Some(0)
+            && !self.survives(service, own, Repair::Absences)
+        {
+            return None;
+        }
+
+        // Nothing starts until a joining node has been probed.
+        let is_joining = self.state.nodes().any(|(_, it)| it.pending);
+        let mut problem = if self.survives(service, lost, Repair::Faults) {
+            self.obstacle(service, Reason::NoFailover)
+        } else if is_joining || self.survives(service, lost, Repair::Absences) {
+            expected
+        } else {
+            Problem { origin: Origin::Fault, ..expected }
+        };
         if lost != own {
             problem.detail = Some(format!("it would stop if {lost} failed"));
         }

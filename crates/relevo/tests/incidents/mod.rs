@@ -87,8 +87,10 @@ fn gateway_is_lost(o: &OnCall) {
     o.configure("pcs constraint location app rule score=-INFINITY 'pingd lt 1'");
     o.c.ok("nodo2", "attrd_updater -n pingd -U 0");
     let trigger = "node attribute pingd on nodo2 changed from 1000 to 0";
-    o.expect("nodo1", "resolved", trigger, &["move app from nodo2 to nodo1", "!failed"], &["pingd"]);
+    let details = ["move app from nodo2 to nodo1", "app cannot fail over", "!failed"];
+    let id = o.expect("nodo1", "open", trigger, &details, &["pingd"]);
     o.c.ok("nodo2", "attrd_updater -n pingd -U 1000");
+    o.until_resolved("nodo1", &id, &[]);
     o.until_says("nodo1", WHY, &["app is running on nodo2 and stays"]);
 }
 

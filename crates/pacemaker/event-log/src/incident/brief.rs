@@ -132,7 +132,8 @@ impl Incident {
 
     /// The services that were seen to be down, with the longest of their downtimes.
     fn downtime(&self, now_ms: i64) -> Option<Text> {
-        let totals_ms = self.downtimes_ms(now_ms);
+        let mut totals_ms = self.downtimes_ms(now_ms);
+        totals_ms.retain(|id, _| self.outages.iter().any(|it| it.resource == *id && !it.is_unobserved));
         let (worst, longest_ms) = totals_ms.iter().max_by_key(|(_, ms)| **ms)?;
         let bound = match self.bound(worst) {
             Bound::Exact if totals_ms.values().any(|ms| longest_ms - ms >= ALIKE_MS) => Bound::AtMost,

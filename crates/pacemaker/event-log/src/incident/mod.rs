@@ -325,7 +325,7 @@ impl Incident {
 
     fn downtimes_ms(&self, now_ms: i64) -> BTreeMap<&str, u64> {
         let mut totals_ms: BTreeMap<&str, u64> = BTreeMap::new();
-        for outage in self.outages.iter().filter(|it| !it.is_unobserved) {
+        for outage in &self.outages {
             let total_ms = totals_ms.entry(&outage.resource).or_default();
             *total_ms = total_ms.saturating_add(outage.downtime_ms(now_ms));
         }
