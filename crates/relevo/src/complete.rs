@@ -106,7 +106,7 @@ fn named_by_synopsis(before: &[&str]) -> Words {
     let asks_for = |what: &str| command.synopsis.contains(what);
     let mut words = Words::new();
     if asks_for("<resource") || asks_for("<stonith id") {
-        words.extend(cli::configured_resources(|_| true));
+        words.extend(cli::configured_resources());
     }
     if asks_for("<node") {
         words.extend(cli::configured_nodes());

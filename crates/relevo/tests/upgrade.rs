@@ -242,7 +242,7 @@ fn open_incidents(c: &Cluster) -> Vec<String> {
 
 fn assert_incident_is_shown(c: &Cluster, id: &str) {
     assert!(open_incidents(c).iter().any(|open| open == id), "{id}\n{}", c.ok("nodo1", "relevo incidents"));
-    c.ok("nodo1", "relevo status | grep '^Open for'");
+    c.ok("nodo1", &format!("relevo status | grep -e '^Open for' -e '{id} (open for'"));
 
     let metric = "curl -sk --noproxy '*' -H \"Authorization: Bearer $(cat /root/token)\" https://127.0.0.1:2224/metrics |
                   grep '^relevo_incidents_open.*} [1-9]'";

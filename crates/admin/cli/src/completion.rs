@@ -1,8 +1,9 @@
 //! Completions of Relevo's own commands. The name of an operand or a value in the help selects its candidates.
 
+use std::collections::BTreeSet;
+
 use admin::notification::Target;
 use cib_model::resource::Resource;
-use cib_model::vip::Part;
 use pacemaker_client::{Cib, Place};
 use snapshot::{Code, Silenced};
 use xml::Document;
@@ -60,10 +61,9 @@ fn is_spelt(option: &Opt, word: &str) -> bool {
 }
 
 fn values(name: &str) -> Candidates {
-    let is_helper = |it: Resource<'_>| Part::of(it).is_some_and(|part| part != Part::Address);
     match name {
         "NODE" => configured_nodes(),
-        "RESOURCE" => configured_resources(|it| !it.subtree().any(is_helper)),
+        "RESOURCE" => from_cib(|cib| resources(cib, &cib_model::vip::helpers(cib))),
         "WORD" => [values("NODE"), values("RESOURCE")].concat(),
         "ADDRESS|ID" => from_cib(virtual_ips),
         "ID|last" => incidents(),
@@ -85,10 +85,17 @@ pub fn configured_nodes() -> Candidates {
     from_cib(|cib| cib_model::nodes::names(cib).into_iter().map(|name| (name, "node".into())).collect())
 }
 
-pub fn configured_resources(is_wanted: impl Fn(Resource<'_>) -> bool) -> Candidates {
+pub fn configured_resources() -> Candidates {
+    from_cib(|cib| resources(cib, &BTreeSet::new()))
+}
+
+fn resources(cib: &Document, hidden: &BTreeSet<String>) -> Candidates {
     let describe =
         |it: Resource<'_>| (it.id().into(), it.element().attr("type").unwrap_or(it.element().name()).into());
-    from_cib(|cib| Resource::all(cib).filter(|it| is_wanted(*it)).map(describe).collect())
+    Resource::all(cib)
+        .filter(|it| it.subtree().all(|part| !hidden.contains(part.id())))
+        .map(describe)
+        .collect()
 }
 
 fn virtual_ips(cib: &Document) -> Candidates {

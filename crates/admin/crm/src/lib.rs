@@ -28,6 +28,7 @@ pub use completion::Candidate;
 pub use configure::introduced_findings;
 pub use error::Error;
 pub use invocation::{complete, main};
+pub use output::terminal_size;
 
 /// An entry point, which takes the arguments without the program's name and returns the exit status.
 pub type Entry = fn(Vec<OsString>) -> i32;

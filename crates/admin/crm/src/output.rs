@@ -94,7 +94,7 @@ pub(crate) fn ask(question: &str) -> bool {
 }
 
 /// The width and height of the terminal.
-fn terminal_size() -> (usize, usize) {
+pub fn terminal_size() -> (usize, usize) {
     let size = rustix::termios::tcgetwinsize(std::io::stdout())
         .ok()
         .filter(|size| size.ws_col > 0 && size.ws_row > 0);

@@ -497,12 +497,17 @@ pub fn main_usage() -> String {
 
 /// Breaks a text into lines of at most 80 columns, with these indents for the first and the next lines.
 pub fn wrap(text: &str, first: usize, next: usize) -> String {
+    wrap_to(text, WIDTH - 1, first, next)
+}
+
+/// Like [`wrap`], for another width. A longer word is not broken.
+pub fn wrap_to(text: &str, width: usize, first: usize, next: usize) -> String {
     let mut out = String::new();
     for paragraph in text.split('\n') {
         let mut line = " ".repeat(first);
         let mut empty = true;
         for word in paragraph.split_whitespace() {
-            if !empty && line.len() + 1 + word.len() >= WIDTH {
+            if !empty && line.chars().count() + 1 + word.chars().count() > width {
                 out.push_str(line.trim_end());
                 out.push('\n');
                 line = " ".repeat(next);

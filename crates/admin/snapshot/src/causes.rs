@@ -1,7 +1,6 @@
 //! Traces stopped resources and the problems of the health to their root causes, so that each cause is reported once.
 
 use base::{Text, text};
-use cib_model::vip::CONSTRAINT_PREFIX;
 use event_log::one_line;
 use health::{Health, Level, Origin, Problem, Reason, Trials, accepted};
 use scheduler::Schedule;
@@ -87,8 +86,7 @@ pub(crate) fn drop_consequences(found: &mut Vec<Finding>) {
 
 /// Names the failed check in place of the constraint through which it bans a virtual IP.
 pub(crate) fn name_check(finding: &mut Finding, health: &Health) {
-    if let Some(ReasonKind::Location { constraint, .. }) = finding.reason()
-        && constraint.starts_with(CONSTRAINT_PREFIX)
+    if let Some(ReasonKind::Check(_)) = finding.reason()
         && let Some(check) = health.problems_of(&finding.subject).find(|it| it.is_failed_check())
     {
         finding.cause = Some(Cause::Reported(check.describe()));

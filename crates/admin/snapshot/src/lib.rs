@@ -4,7 +4,9 @@
 //! stopped. Whatever needs the administrator is in one list of [`Finding`]s.
 
 mod causes;
+mod checks;
 mod constraints;
+mod digest;
 mod events;
 mod finding;
 pub mod hazards;
@@ -24,9 +26,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
+pub use checks::{Check, CheckState};
 use cib_model::nvset::{self, NvSet, SetKind};
 use cib_model::secrets::Secrets;
 pub use constraints::{Constraint, Kind, Member};
+pub use digest::Topic;
 use event_log::incident::Incident;
 use event_log::notification::{Attempt, Target};
 pub use events::{Change, Event, EventKind};
@@ -395,6 +399,23 @@ impl Snapshot {
             [] => self.health.hides(&resource.id) && resource.failures.is_empty(),
             members => members.iter().all(|member| self.is_helper(member)),
         }
+    }
+
+    /// The primitives other than fence devices and helpers, and the bundles without a primitive.
+    pub fn services(&self) -> Vec<&Resource> {
+        let mut found = Vec::new();
+        let mut waiting: Vec<&Resource> = self.resources.iter().rev().collect();
+        while let Some(one) = waiting.pop() {
+            waiting.extend(one.members.iter().rev());
+            if one.members.is_empty()
+                && one.collection != Collection::Group
+                && !one.is_fence_device
+                && !self.is_helper(one)
+            {
+                found.push(one);
+            }
+        }
+        found
     }
 
     /// Whether a fence device has failed to fence a node, or cannot run anywhere.

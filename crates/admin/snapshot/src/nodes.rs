@@ -4,7 +4,7 @@ use cib_model::nvset::SetKind;
 use scheduler::{ClusterState, NodeIdx};
 use serde::Serialize;
 
-use crate::{Host, pairs};
+use crate::{Check, Host, checks, pairs};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -67,6 +67,9 @@ pub struct Node {
     pub addresses: Vec<String>,
     pub votes: Option<u32>,
     pub links: Vec<Link>,
+    /// The checks of the virtual IPs, the worst first. None run on a node that is offline or in standby.
+    #[serde(skip)]
+    pub checks: Vec<Check>,
     /// Its permanent attributes.
     pub attributes: Vec<(String, String)>,
     pub utilization: Vec<(String, String)>,
@@ -94,6 +97,7 @@ pub(crate) fn all(cluster: &ClusterState, hosts: &[Host]) -> Vec<Node> {
     let configured = cluster.config.cib.root_element().path(&["configuration", "nodes"]);
     // Only the other nodes have links.
     let is_seen = hosts.iter().any(|host| !host.links.is_empty());
+    let vips = cib_model::vip::all(&cluster.config.cib);
     let one = |node: NodeIdx| {
         let n = cluster.node(node);
         let host = hosts.iter().find(|host| *host.id == *n.id);
@@ -103,7 +107,10 @@ pub(crate) fn all(cluster: &ClusterState, hosts: &[Host]) -> Vec<Node> {
         attributes.retain(|(name, _)| !matches!(name.as_str(), "standby" | "maintenance"));
         let launcher = cluster.config.node_launcher(node);
         let bundle = n.replica.map(|(bundle, _)| bundle);
+        let own = cluster.node_state(node);
+        let runs_checks = n.is_cluster_node() && own.is_online_and_clean() && !own.standby;
         Node {
+            checks: if runs_checks { checks::on_node(&vips, &n.name) } else { Vec::new() },
             host: launcher
                 .and_then(|rsc| cluster.current_node(rsc))
                 .map(|host| cluster.node_name(host).to_string()),

@@ -47,8 +47,7 @@ pub(crate) fn is_elsewhere(cluster: &ClusterState, resource: ResourceIdx, show: 
 pub(crate) fn listed(cluster: &ClusterState, show: &Show) -> Vec<ResourceIdx> {
     let belongs = |&resource: &ResourceIdx| {
         let fully_up = is_fully_up(cluster, resource);
-        let is_hidden = show.hidden_rscs.iter().any(|id| *id == *cluster.resource(resource).id);
-        if is_hidden || (cluster.resource(resource).is_orphan && !fully_up) {
+        if cluster.resource(resource).is_orphan && !fully_up {
             false
         } else if show.by_node {
             !fully_up

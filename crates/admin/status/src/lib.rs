@@ -65,8 +65,6 @@ pub struct Show {
     pub description: bool,
     /// Feature sets of nodes.
     pub feature_set: bool,
-    /// The ids of top-level resources that the list omits.
-    pub hidden_rscs: Vec<String>,
     /// Only these nodes (names); all if empty.
     pub only_nodes: Vec<String>,
     /// Only these resources (ids); all if empty.

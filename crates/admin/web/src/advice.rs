@@ -1,13 +1,11 @@
-//! Warnings, and the buttons that lead from a remedy to its form or view.
+//! The buttons that lead from a remedy to its form or view.
 
 use maud::{Markup, html};
-use snapshot::{Code, Finding, Severity};
+use snapshot::{Code, Finding};
 use status::Remedy;
 
 use crate::components::{act, act_named, act_on, remedy};
 use crate::language::say;
-use crate::phrases::Tone;
-use crate::translate::Translate;
 use crate::{Filter, View, Viewer};
 
 /// The button for a remedy. Its command is shown instead if it needs a shell, or the viewer lacks the permission.
@@ -70,7 +68,7 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
         R::ShowConstraints => {
             go(View::Constraints(Filter::default()), l.say("View constraints", "Ver las restricciones"))
         }
-        R::ShowQuorum | R::ShowMissingNodes | R::FindMissingNodes | R::ShowMembers => {
+        R::ShowQuorum | R::ShowMissingNodes | R::ShowMembers => {
             go(View::Nodes, l.say("View nodes", "Ver los nodos"))
         }
         R::StartNode(node) => on("node-start", node),
@@ -97,30 +95,27 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
     })
 }
 
-pub fn warning(viewer: &Viewer, view: &View, warning: &Finding) -> Markup {
+/// What the viewer can do about a finding.
+pub fn remedies(viewer: &Viewer, view: &View, finding: &Finding) -> Markup {
     let l = viewer.language;
-    let tone = if warning.severity >= Severity::Serious { Tone::Bad } else { Tone::Warn };
     html! {
-        li class={ "notice " (tone.class()) } {
-            p { span.symbol aria-hidden="true" { (tone.symbol()) } (warning.text(l)) "." }
-            @if matches!(warning.remedy, Some(Remedy::ListFenceAgents)) {
-                a.a href=(View::Fencing.address()) { (l.say("Configure fencing", "Configurar el fencing")) }
-            } @else if warning.code == Code::Notification {
-                a.a href=(View::Notifications.address()) { (l.say("View notifications", "Ver las notificaciones")) }
-            } @else if let Some(next) = &warning.remedy {
-                (fix(viewer, view, next))
+        @if matches!(finding.remedy, Some(Remedy::ListFenceAgents)) {
+            a.a href=(View::Fencing.address()) { (l.say("Configure fencing", "Configurar el fencing")) }
+        } @else if finding.code == Code::Notification {
+            a.a href=(View::Notifications.address()) { (l.say("View notifications", "Ver las notificaciones")) }
+        } @else if let Some(next) = &finding.remedy {
+            (fix(viewer, view, next))
+        }
+        @if let Some(Remedy::ConfirmPending(node)) = finding.last_resort.clone() {
+            details.last-resort {
+                summary { (l.say("If fencing cannot be repaired", "Si no se puede reparar el fencing")) }
+                p { (say!(l, "Power off {node} yourself and verify that it is off. Only then confirm it.", "Apague {node} usted mismo y compruebe que está apagado. Confírmelo solo entonces.")) }
+                (act_on(viewer, view, "confirm", &node))
             }
-            @if let Some(Remedy::ConfirmPending(node)) = warning.last_resort.clone() {
-                details.last-resort {
-                    summary { (l.say("If fencing cannot be repaired", "Si no se puede reparar el fencing")) }
-                    p { (say!(l, "Power off {node} yourself and verify that it is off. Only then confirm it.", "Apague {node} usted mismo y compruebe que está apagado. Confírmelo solo entonces.")) }
-                    (act_on(viewer, view, "confirm", &node))
-                }
-            }
-            // Each node reports only its own start at boot, so that warning is silenced for all of them.
-            @if let Some(key) = warning.key().map(|key| if key.code == Code::Boot { key.for_all() } else { key }) {
-                span.minor { (act_on(viewer, view, "silence", &key.to_string())) }
-            }
+        }
+        // Each node reports only its own start at boot, so that warning is silenced for all of them.
+        @if let Some(key) = finding.key().map(|key| if key.code == Code::Boot { key.for_all() } else { key }) {
+            span.minor { (act_on(viewer, view, "silence", &key.to_string())) }
         }
     }
 }

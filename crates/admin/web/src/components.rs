@@ -3,13 +3,13 @@
 use base::Role;
 use maud::{Markup, html};
 use snapshot::history::Severity;
-use snapshot::{Place, Resource};
+use snapshot::{Check, CheckState, Place, Resource};
 use status::Remedy;
 
 use crate::actions::find;
 use crate::language::say;
 use crate::phrases::{self, Tone};
-use crate::translate;
+use crate::translate::{self, Translate};
 use crate::{Filter, Language, View, Viewer};
 
 /// A label with the colour and symbol of a state.
@@ -24,7 +24,22 @@ pub fn state_of(l: Language, resource: &Resource) -> Markup {
 
 pub fn problem(l: Language, problem: &snapshot::health::Problem) -> Markup {
     let (tone, level) = phrases::health(l, problem.level);
-    html! { div { (pill(tone, level)) " " (crate::translate::Translate::text(problem, l)) } }
+    html! { div { (pill(tone, level)) " " (problem.text(l)) } }
+}
+
+/// The checks of virtual IPs on a node, with their results.
+pub fn checks<'a>(l: Language, checks: impl IntoIterator<Item = &'a Check>) -> Markup {
+    html! {
+        ul.checks { @for check in checks {
+            @let tone = match check.state {
+                CheckState::Passing => Tone::Good,
+                CheckState::OtherRole => Tone::Quiet,
+                CheckState::Uncertain => Tone::Warn,
+                CheckState::Failing => Tone::Bad,
+            };
+            li class=(tone.class()) { span { span.symbol aria-hidden="true" { (tone.symbol()) } (check.target.text(l)) } " " em { (check.result.text(l)) } }
+        } }
+    }
 }
 
 /// Like [`state_of`]. A fence device can be started and still fail to fence.
@@ -213,6 +228,9 @@ pub fn time(viewer: &Viewer, at_s: i64) -> Markup {
 
 /// A command that can be copied, followed by its note.
 pub fn remedy(l: Language, remedy: &Remedy) -> Markup {
+    if let Remedy::Manual(advice) = remedy {
+        return html! { (advice.text(l)) };
+    }
     html! { code { (remedy.command()) } @if let Some(note) = translate::note(l, remedy) { " (" (note) ")" } }
 }
 

@@ -65,7 +65,8 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
     if let Some(protection) = protection {
         add(format!("{}.", protection.verdict.text(l).trim_end_matches('.')), true);
     }
-    for change in &found.changes {
+    let changes = outlook.shown_changes();
+    for change in &changes {
         if change.kind == Kind::Stalled {
             add(format!("{}.", change.text(l)), true);
             continue;
@@ -74,7 +75,7 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
         let is_loss = change.to.is_empty() && !change.from.is_empty() && change.kind != Kind::Demote;
         add(format!("{}{}.", change.text(l), reason.unwrap_or_default()), is_loss);
     }
-    if found.changes.is_empty() {
+    if changes.is_empty() {
         add(
             say!(
                 l,
@@ -144,6 +145,7 @@ mod tests {
             found: Prediction { fenced: vec!["n1".into()], changes, is_settled: true, away: Vec::new() },
             protection: None,
             left_running: Vec::new(),
+            helpers: Default::default(),
         };
         let texts = |l| effects(l, &outlook).into_iter().map(|one| one.text).collect::<Vec<_>>();
         let [moved, stopped] = &outlook.found.changes[..] else { panic!() };

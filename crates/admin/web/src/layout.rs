@@ -1,7 +1,6 @@
 //! The page around a view: head, navigation, summary, and the form of an action.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use snapshot::health::Level;
 use snapshot::{Code, Snapshot};
 
 use crate::components::{act_on, pill};
@@ -141,7 +140,9 @@ fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
             @match state {
                 ClusterState::Running(running) => {
                     b { (running.snapshot.cluster_name) }
-                    (summary(l, &running.snapshot))
+                    @let (tone, verdict) = crate::phrases::health(l, running.snapshot.health.level);
+                    span { (pill(tone, verdict)) }
+                    @if *view != View::Overview { (summary(l, &running.snapshot)) }
                 }
                 ClusterState::Stopped(stopped) => {
                     b { (stopped.cluster_name) }
@@ -173,13 +174,11 @@ fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-/// The cluster's health, and the state of its quorum, nodes and fencing. Every page shows them.
+/// The state of the quorum, the nodes and fencing, for the pages that do not list the problems.
 fn summary(l: Language, snapshot: &Snapshot) -> Markup {
-    let (tone, verdict) = crate::phrases::health(l, snapshot.health.level);
     let nodes = || snapshot.nodes.iter().filter(|node| node.bundle.is_none());
     let (nodes, offline) = (nodes().count(), nodes().filter(|node| !node.state.is_there()).count());
     html! {
-        span.wide-only[snapshot.health.level == Level::Ok] { (pill(tone, verdict)) }
         @if !snapshot.has_quorum { (pill(Tone::Bad, l.say("No quorum", "Sin quórum"))) }
         @if offline > 0 { (pill(Tone::Warn, &say!(l, "{offline} of {nodes} nodes offline", "{offline} de {nodes} nodos fuera de línea"))) }
         @if views::is_fencing_failing(snapshot) {

@@ -633,3 +633,20 @@ fn a_link_cannot_supply_a_program_for_the_preview_to_run() {
         assert!(panel.form.has("ip") && panel.form.pairs().all(|(_, value)| value != "/bin/x"));
     }
 }
+
+#[test]
+fn the_overview_reports_a_lost_quorum_once_with_its_remedy() {
+    let ClusterState::Running(running) = started_cluster("<primitive id='db' class='lsb' type='x'/>", "")
+    else {
+        panic!()
+    };
+    let mut cib = Document::clone(&running.cib);
+    cib.set_attr(cib.root(), "have-quorum", "0");
+    let cib = Arc::new(cib);
+    let snapshot = Snapshot::new(&cib, &Outside::default()).unwrap();
+
+    let state = ClusterState::Running(Arc::new(Running { snapshot, cib }));
+    let page = document(&state, &View::Overview, &viewer(ALL), None, None);
+    assert_eq!(page.to_lowercase().matches("no quorum").count(), 1, "{page}");
+    assert!(page.contains("corosync-quorumtool"), "{page}");
+}

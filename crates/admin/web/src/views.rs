@@ -15,6 +15,7 @@ pub(crate) mod log;
 mod nodes;
 mod notifications;
 mod overview;
+mod picture;
 mod resource;
 mod resources;
 mod settings;
@@ -24,7 +25,7 @@ mod virtual_ip;
 mod watchdogs;
 
 use maud::{Markup, html};
-use snapshot::{Collection, Resource, Snapshot};
+use snapshot::Snapshot;
 use status::protection::Verdict;
 
 use crate::{ClusterState, Details, View, Viewer, permits};
@@ -56,9 +57,7 @@ pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Mark
         (View::Graph(filter), Running(running)) => graph::render(running, filter, view, viewer),
         (View::Nodes, Running(running)) => nodes::list(&running.snapshot, view, viewer),
         (View::Node(name), Running(running)) => nodes::one(&running.snapshot, name, view, viewer),
-        (View::Constraints(filter), Running(running)) => {
-            constraints::list(&running.snapshot, filter, view, viewer)
-        }
+        (View::Constraints(filter), Running(running)) => constraints::list(running, filter, view, viewer),
         (View::Constraint(id), Running(running)) => constraints::one(running, id, view, viewer),
         (View::Incidents(filter), Running(_)) => incidents::list(filter, view, viewer),
         (View::Incident(id), Running(_)) => incidents::one(id, view, viewer),
@@ -74,14 +73,6 @@ pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Mark
         (View::Settings(filter), Running(running)) => settings::render(running, filter, view, viewer),
         (View::Access, Running(running)) => access::render(&running.snapshot, view, viewer),
     }
-}
-
-/// The resources that summaries count: primitives other than fence devices, and bundles without a primitive.
-pub(crate) fn services(snapshot: &Snapshot) -> Vec<&Resource> {
-    let all = snapshot.resources.iter().flat_map(crate::graph::subtree);
-    all.filter(|one| one.members.is_empty() && one.collection != Collection::Group && !one.is_fence_device)
-        .filter(|one| !snapshot.is_helper(one))
-        .collect()
 }
 
 /// Whether fencing is configured, but a device does not work.

@@ -24,8 +24,8 @@ if (process.argv[2] === "before") {
 } else {
   await sees("/manage", "Unclean, not fenced");
   // The incident comes first, fencing is shown as failing, and only the safe steps are in view.
-  await page.locator("#incidents").getByRole("heading", { name: "Node nodo3.example.com was lost" }).waitFor();
-  await page.locator(".tile.bad").getByText("Failing").waitFor();
+  await page.locator("#problems").getByText("nodo3.example.com was lost").waitFor();
+  await page.locator("#problems .bad").getByText("attempt failed").first().waitFor();
   await page.getByRole("link", { name: "Check the fence devices" }).first().waitFor();
   check((await page.getByRole("link", { name: "Confirm fencing" }).count()) === 0, "the dangerous step is in view");
   await inspect(page, "open-incident");

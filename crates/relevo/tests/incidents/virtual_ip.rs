@@ -32,12 +32,22 @@ fn a_failing_check_is_shown_everywhere() {
     page("healthz?resource=vip", &["ok"]);
     o.until_says("nodo1", "pcs constraint --full", &["!cli-prefer"]);
     check(&["CLUSTER OK", "exit 0"]);
-    o.until_says("nodo2", "relevo status", &["Virtual IP 172.31.0.101 (vip): ok, on nodo1", "!vip-check"]);
+    o.until_says(
+        "nodo2",
+        "relevo status",
+        &["Health: ok", "172.31.0.101  serving  nodo1", "passing", "!vip-"],
+    );
+    for command in ["why", "why vip", "failover-time", "drain nodo1.example.com --dry-run"] {
+        o.until_says("nodo2", &format!("relevo {command}"), &["vip ", "!vip-"]);
+    }
+    page("manage/resource?id=vip", &["/usr/bin/test", "!id=vip-", "!id=relevo-"]);
     page("manage/resources", &[">Healthy<", "!vip-check"]);
 
     o.c.ok("nodo2", "touch /run/sick");
     check(&["CLUSTER WARNING", "the check of vip failed on nodo2", "exit 1"]);
     page("manage/resource?id=vip", &["Unhealthy", "exit status 1", ">Degraded<", "!Move here"]);
+    o.until_says("nodo1", "relevo status", &["/usr/bin/test: ", "none", "repair the service on nodo2"]);
+    o.until_says("nodo1", "relevo what-if --standby nodo1", &["a check fails on nodo2", "!vip-"]);
     let warning = "A health check of vip fails on nodo2";
     page("manage?do=move&resource=vip", &[warning, "!Move and keep", "!value=\"go\""]);
     page("manage?do=standby&node=nodo1.example.com", &["the check of vip failed on nodo2", "!value=\"go\""]);

@@ -193,23 +193,6 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     Ok(lines.join("\n"))
 }
 
-/// The text of `crm_mon --inactive`, without the helpers of virtual IPs that need no attention.
-pub fn without_helpers(overview: &Overview, health: &Health) -> String {
-    let cluster = unpack(overview);
-    let is_hidden = |primitive| {
-        let id = cluster.resource(primitive).configured_id().as_str();
-        health.helpers.contains(id) && health.problems_of(id).next().is_none()
-    };
-    let hidden =
-        cluster.config.top_level.iter().filter(|top| cluster.config.primitives(**top).all(is_hidden));
-    let hidden_rscs = hidden.map(|top| cluster.resource(*top).id.to_string()).collect();
-
-    let show = Show { inactive: true, pending: true, hidden_rscs, ..Show::default() };
-    let outside =
-        Outside { fencing: status::fencing::known(overview.fence_history("relevo")), ..Outside::default() };
-    pacemakerd_line(overview) + &tree::text(&status::sections(&cluster, &show, &Sections::MON, &outside))
-}
-
 fn ticket_line(cluster: &ClusterState, id: &str) -> String {
     let state = cib_model::status::tickets(&cluster.config.cib).find(|state| state.id() == Some(id));
     let attributes = state.into_iter().flat_map(|state| state.attributes());

@@ -51,11 +51,11 @@ fn crash() -> Vec<Step> {
 }
 
 fn power_cut() -> Vec<Step> {
-    let status = Check::Says(&["(vip): degraded, on nodo2", "Open for", "nodo1 was lost"]);
+    let status = Check::Says(&["Health: degraded", "serving  nodo2", "open for", "nodo1 was lost"]);
     vec![
         failure("web service: power cut", Action::Lab(&["kill", "nodo1"])),
         shown(Excerpt::All, until("host", FETCH, 30, Check::Says(&["Hello from nodo2"]))),
-        shown(Excerpt::FirstParagraphs(1), until("nodo2", "relevo status", 60, status)),
+        shown(Excerpt::FirstParagraphs(4), until("nodo2", "relevo status", 60, status)),
     ]
 }
 

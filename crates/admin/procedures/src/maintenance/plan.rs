@@ -135,7 +135,7 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
         let mut changes = Vec::new();
         if request.drains() && !drained.contains(&node) {
             match drain::predict(&view, &node, &excused) {
-                Ok(outlook) => changes = outlook.found.changes,
+                Ok(outlook) => changes = outlook.shown_changes().into_iter().cloned().collect(),
                 // The agents on the returning node have not yet written their scores and attributes.
                 Err(error) if returning.is_some() => {
                     env.warn(PlanReport::Undecided { reason: error.to_string() })

@@ -63,7 +63,7 @@ fn run(mut args: Args, programs: &Programs<'_>) -> Result<String, Failure> {
     Ok(if args.json { json_of(&outlook) } else { text::answer(&commands, &outlook) })
 }
 
-fn json_of(Outlook { scenario, found, protection, left_running }: &Outlook) -> String {
+fn json_of(Outlook { scenario, found, protection, left_running, .. }: &Outlook) -> String {
     let changes = found.changes.iter().map(|change| {
         json!({
             "resource": change.resource,

@@ -162,6 +162,11 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     if args.json {
         return Ok(json_of(&cases, &outages, timeouts.as_ref()));
     }
+
+    let helpers = cib_model::vip::helpers(&cib);
+    for ids in cases.iter_mut().flat_map(|case| [&mut case.back, &mut case.away]) {
+        ids.retain(|id| !helpers.contains(id));
+    }
     let timeouts = timeouts.as_ref().map(detection::text).unwrap_or_default();
     let mut text = answer(&cases, &outages, state(&cluster, &before));
     let unnamed = online().find(|node| !node.is_cluster_node() && args.nodes.is_empty());

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::{Change, Kind, Outlook};
+use crate::why::ReasonKind;
 
 /// `a, b and c`
 pub fn list(names: &[impl AsRef<str>]) -> String {
@@ -53,7 +54,9 @@ pub(super) fn answer(commands: &[String], outlook: &Outlook) -> String {
     format!("What would happen {}:\n{lines}Nothing was changed.\n", conditions.join(", and "))
 }
 
-pub(super) fn lines(Outlook { scenario, found, protection, left_running }: &Outlook) -> Vec<String> {
+pub(super) fn lines(outlook: &Outlook) -> Vec<String> {
+    let Outlook { scenario, found, protection, left_running, .. } = outlook;
+    let changes = outlook.shown_changes();
     let mut out = Vec::new();
     let mut line = |text: String| out.push(text);
     if !found.away.is_empty() {
@@ -72,12 +75,20 @@ pub(super) fn lines(Outlook { scenario, found, protection, left_running }: &Outl
         line(text.to_string());
     }
     let (stalled, performed): (Vec<_>, Vec<_>) =
-        found.changes.iter().partition(|change| change.kind == Kind::Stalled);
+        changes.iter().copied().partition(|change| change.kind == Kind::Stalled);
     for change in performed {
         let reason = change.obstacle.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
         line(format!("{change}{reason}."));
         if let Some(fix) = change.obstacle.as_ref().and_then(|reason| reason.remedy.as_ref()) {
             line(format!("  Next: {fix}"));
+        }
+    }
+    // A helper that a check has stopped is the only sign that its address is on an unhealthy node.
+    for change in
+        found.changes.iter().filter(|it| outlook.helpers.contains(&it.resource) && !changes.contains(it))
+    {
+        if let Some(ReasonKind::Check(result)) = change.obstacle.as_ref().map(|it| &it.kind) {
+            line(format!("Warning: {result}."));
         }
     }
     for change in &stalled {
@@ -91,6 +102,8 @@ pub(super) fn lines(Outlook { scenario, found, protection, left_running }: &Outl
     }
     if found.changes.is_empty() {
         line("No resources are affected.".to_string());
+    } else if changes.is_empty() {
+        line("No services are affected.".to_string());
     }
     if !found.is_settled {
         line("The cluster does not stabilize: it keeps moving resources.".to_string());

@@ -6,12 +6,13 @@ use std::sync::Arc;
 
 use base::iso8601::Zone;
 use cib_model::nvset::{self, SetKind};
+use cib_model::vip;
 use scheduler::{ClusterState, Settings};
 use xml::Document;
 
 use super::{
-    Error, Injections, Kind, LiveQuorum, Passing, Prediction, Scenario, at_rest, keeps_quorum, node_named,
-    places, play, predict_after, primitive_states, resource_named, text,
+    Change, Error, Injections, Kind, LiveQuorum, Passing, Prediction, Scenario, at_rest, keeps_quorum,
+    node_named, places, play, predict_after, primitive_states, resource_named, text,
 };
 
 #[derive(Debug)]
@@ -34,9 +35,22 @@ pub struct Outlook {
     pub protection: Option<status::Protection>,
     /// Unmanaged resources, with the nodes that leave without stopping them.
     pub left_running: Vec<(String, String)>,
+    /// The primitives that only support a virtual IP.
+    pub helpers: BTreeSet<String>,
 }
 
 impl Outlook {
+    /// The changes, without those in which a helper merely follows its virtual IP or its node.
+    pub fn shown_changes(&self) -> Vec<&Change> {
+        let changes = &self.found.changes;
+        let is_helper = |it: &Change| self.helpers.contains(&it.resource);
+        let affects_service = !changes.iter().all(is_helper);
+        let follows = |it: &Change| {
+            affects_service || (matches!(it.kind, Kind::Start | Kind::Stop) && it.obstacle.is_none())
+        };
+        changes.iter().filter(|it| !(is_helper(it) && follows(it))).collect()
+    }
+
     /// The result as sentences.
     pub fn lines(&self) -> Vec<String> {
         text::lines(self)
@@ -258,6 +272,7 @@ impl Trial {
         // A fencing problem is relevant if a node is lost, or if the change has introduced it.
         let protection = lacking(&self.cluster())
             .filter(|lacks| !scenario.lost.is_empty() || was_lacking.as_ref() != Some(lacks));
+        let helpers = &vip::helpers(&self.before) | &vip::helpers(&self.state);
         let mut found = predict_after(
             self.passing,
             &self.before,
@@ -269,6 +284,6 @@ impl Trial {
         found.fenced.splice(0..0, self.fenced);
         let is_left = |resource: &String| self.left_running.iter().any(|(left, _)| left == resource);
         found.changes.retain(|change| !(change.kind == Kind::Stop && is_left(&change.resource)));
-        Ok(Outlook { scenario, found, protection, left_running: self.left_running })
+        Ok(Outlook { scenario, found, protection, left_running: self.left_running, helpers })
     }
 }

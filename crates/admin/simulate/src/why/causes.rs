@@ -1,8 +1,9 @@
 //! Describes the scheduler's reasons for scores. The names of built-in causes are part of the JSON output.
 
-use base::{OcfExit, Score, Task};
+use base::{OcfExit, Score, Task, text};
 use cib_model::rules::{self, RuleInput};
 use cib_model::status::Record;
+use cib_model::vip::{CONSTRAINT_PREFIX, CheckResult, Level};
 use scheduler::constraints::{self, Colocation, Location, TicketConstraint};
 use scheduler::observed::{self, BanReason};
 use scheduler::placement::ScoreReason;
@@ -180,6 +181,23 @@ fn of_location(state: &ClusterState, location: &Location, node: NodeIdx) -> Reas
     }
     let facts =
         location.rule.map(|rule| rule_facts(state, rule, location.resource, node)).unwrap_or_default();
+    let is_against = element.children().any(|rule| rule.attr("score").is_some_and(|it| it.starts_with('-')));
+    if constraint.starts_with(CONSTRAINT_PREFIX)
+        && is_against
+        && let Some(Fact { name, node, .. }) = facts.first()
+    {
+        let result = CheckResult::read(&state.config.cib, node, name);
+        let text = match result.problem().filter(|_| result.level == Some(Level::Failed)) {
+            Some(why) => text!("a check fails on {node} ({why})", "una comprobación falla en {node} ({why})"),
+            None => text!("a check has yet to pass on {node}", "falta superar una comprobación en {node}"),
+        };
+        let advice = text!(
+            "repair {node}; relevo vip shows its checks",
+            "repare {node}; relevo vip muestra sus comprobaciones"
+        );
+        return Reason::new(&location.id, ReasonKind::Check(text), Some(Remedy::Manual(advice)));
+    }
+
     let remedy = if facts.is_empty() { Remedy::ShowConstraints } else { Remedy::ShowAttributes };
     let kind =
         ReasonKind::Location { constraint, rule: location.rule.map(|_| location.id.to_string()), facts };

@@ -89,6 +89,9 @@ fn run(
             Ok(if args.json {
                 json_of(answers, health.as_ref())
             } else {
+                let is_hidden =
+                    |id: &str| health.as_ref().is_some_and(|it| it.hides(id.split(':').next().unwrap_or(id)));
+                let answers = answers.filter(|it| !is_hidden(&it.resource));
                 note + &short(&schedule, answers) + &health_text + &protection.unwrap_or_default()
             })
         }

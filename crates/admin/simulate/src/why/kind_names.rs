@@ -26,7 +26,7 @@ impl ReasonKind {
             Self::MultipleActiveStop => "multiple-active-stop",
             Self::RoleFixed => "role-fixed",
             Self::LeftOver { .. } => "left-over",
-            Self::Location { .. } => "location",
+            Self::Location { .. } | Self::Check(_) => "location",
             Self::NodeHealth { .. } => "node-health",
             Self::Colocation(_) => "colocation",
             Self::Dependent { .. } => "dependent",

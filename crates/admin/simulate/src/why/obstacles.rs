@@ -114,7 +114,7 @@ pub(super) fn of_answer(schedule: &Schedule, answer: &Answer) -> Option<Reason> 
             _ => ReasonKind::NoUsableNode(all),
         });
     }
-    let constraint = ban.filter(|ban| matches!(ban.kind, ReasonKind::Location { .. }));
+    let constraint = ban.filter(|ban| matches!(ban.kind, ReasonKind::Location { .. } | ReasonKind::Check(_)));
     let awaited = constraint.and_then(|constraint| {
         let place = answer.nodes.iter().find(|place| is_awaited(place))?;
         place.unusable_as(|condition| ReasonKind::AllowedNode {
@@ -199,6 +199,7 @@ impl Relevance {
             | ReasonKind::TicketLost { .. } => Relevance::Everywhere,
             ReasonKind::NegativeCloneScore { penalty } => Relevance::of(penalty),
             ReasonKind::LeftOver { .. } => Relevance::LeftOver,
+            ReasonKind::Check(_) => Relevance::Rule,
             ReasonKind::Location { rule: Some(_), facts, .. } if !facts.is_empty() => Relevance::Rule,
             ReasonKind::Location { .. }
             | ReasonKind::Colocation(_)

@@ -116,6 +116,8 @@ pub enum ReasonKind {
         rule: Option<String>,
         facts: Vec<Fact>,
     },
+    /// A location constraint of `relevo vip`, described by the result of its check.
+    Check(base::Text),
     NodeHealth {
         strategy: String,
         facts: Vec<Fact>,
@@ -365,6 +367,7 @@ impl fmt::Display for ReasonKind {
                 let colon = if facts.is_empty() { "" } else { ": " };
                 write!(f, "location constraint {constraint} (rule {rule}{colon}{})", join_facts(facts))
             }
+            Self::Check(result) => result.fmt(f),
             Self::NodeHealth { strategy, facts } => {
                 let separator = if facts.is_empty() { "" } else { "; " };
                 write!(f, "node health ({}{separator}node-health-strategy={strategy})", join_facts(facts))

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use base::{INFINITY, Task};
+use cib_model::vip::CONSTRAINT_PREFIX;
 use scheduler::plan::Phase;
 use status::Remedy;
 
@@ -201,6 +202,17 @@ fn node(out: &mut String, NodeGroup { nodes, place, steps }: &NodeGroup<'_>) {
 
 fn write_steps<'a>(out: &mut String, steps: impl IntoIterator<Item = &'a Step>) {
     for step in steps {
+        if matches!(step.reason.kind, ReasonKind::Colocation(_))
+            && step.reason.cause.starts_with(CONSTRAINT_PREFIX)
+        {
+            let cause = step
+                .origin
+                .as_ref()
+                .map_or("the other parts of the virtual IP".into(), |it| it.kind.root().to_string());
+            let _ = writeln!(out, "    {:>SCORE_WIDTH$}  {cause}", score(step.to));
+            continue;
+        }
+
         let _ = writeln!(out, "    {:>SCORE_WIDTH$}  {}", score(step.to), step.reason.kind);
         if let Some(origin) = &step.origin {
             let _ = writeln!(out, "    {:SCORE_WIDTH$}  {origin}", "");

@@ -72,9 +72,10 @@ pub(crate) fn subtree(resource: &Resource) -> Vec<&Resource> {
 }
 
 impl<'a> Graph<'a> {
-    /// Constraints within one group or clone get no edge, nor do those that name a resource which ACLs hide.
+    /// Constraints within one group or clone get no edge, nor do those that name a helper or a resource which ACLs hide.
     pub(crate) fn new(running: &'a Running) -> Graph<'a> {
-        let tops = running.snapshot.resources.iter().enumerate();
+        let tops =
+            running.snapshot.resources.iter().enumerate().filter(|(_, it)| !running.snapshot.is_helper(it));
         let top_of: HashMap<&str, usize> = tops
             .flat_map(|(index, top)| subtree(top).into_iter().map(move |one| (one.id.as_str(), index)))
             .collect();
@@ -114,7 +115,7 @@ impl<'a> Graph<'a> {
             resources.iter().map(|_| Part { resources: Vec::new(), edges: Vec::new() }).collect();
         resources.iter().enumerate().for_each(|entry| parts[first(&links, entry.0)].resources.push(entry));
         self.edges.iter().for_each(|edge| parts[first(&links, edge.from.top)].edges.push(*edge));
-        parts.retain(|part| !part.resources.is_empty());
+        parts.retain(|part| part.resources().any(|it| !self.running.snapshot.is_helper(it)));
         parts
     }
 

@@ -239,7 +239,16 @@ pub(super) fn input(
     let is_needed = matches!(slot.kind, SlotKind::Needed | SlotKind::List);
     let nodes = || snapshot.into_iter().flat_map(|snapshot| &snapshot.nodes).map(|node| node.name.as_str());
     let none = if is_needed { l.say("Choose…", "Elija…") } else { l.say("automatic", "automático") };
-    let resources = || snapshot.into_iter().flat_map(|snapshot| &snapshot.resources).flat_map(subtree);
+    let resources = || {
+        snapshot
+            .into_iter()
+            .flat_map(|all| {
+                all.resources
+                    .iter()
+                    .filter(move |it| !all.is_helper(it) || subtree(it).iter().any(|one| one.id == given))
+            })
+            .flat_map(subtree)
+    };
     let groups = || resources().filter(|one| one.collection == Collection::Group);
     if (known.input == Input::Proposed && given.is_empty())
         || (known.input == Input::Member && groups().next().is_none())

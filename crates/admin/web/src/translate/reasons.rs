@@ -89,6 +89,7 @@ impl Translate for ReasonKind {
             Self::Location { constraint, rule: Some(rule), facts: all } => {
                 format!("la restricción de ubicación {constraint} (regla {rule}{})", facts(": ", all))
             }
+            Self::Check(result) => result.spanish.clone(),
             Self::NodeHealth { strategy, facts: all } => format!("la salud del nodo (node-health-strategy={strategy}{})", facts("; ", all)),
             Self::Colocation(colocation) => colocation.spanish(),
             Self::Dependent { resource, constraint } => format!("{resource} tendría que moverse con él ({constraint}) y prefiere su nodo actual"),

@@ -1,8 +1,10 @@
 //! The list of constraints, and the page of one constraint.
 
+use std::collections::HashSet;
+
 use cib_model::constraint;
 use maud::{Markup, html};
-use snapshot::{Constraint, Kind, Snapshot};
+use snapshot::{Constraint, Kind};
 
 use super::missing;
 use crate::components::{
@@ -42,11 +44,24 @@ fn score(constraint: &Constraint) -> &str {
         .map_or("–", String::as_str)
 }
 
-pub(super) fn list(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+/// The constraints other than those that `relevo vip` maintains.
+pub(super) fn of_administrator(running: &Running) -> Vec<&Constraint> {
+    let vips = cib_model::vip::all(&running.cib);
+    let generated: HashSet<&str> = vips.iter().flat_map(|vip| vip.constraints()).map(|it| it.id()).collect();
+    running.snapshot.constraints.iter().filter(|it| !generated.contains(it.id.as_str())).collect()
+}
+
+/// A search also finds the constraints of virtual IPs.
+pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let mut shown: Vec<&Constraint> = snapshot
-        .constraints
+    let all = if filter.text.is_empty() {
+        of_administrator(running)
+    } else {
+        running.snapshot.constraints.iter().collect()
+    };
+    let mut shown: Vec<&Constraint> = all
         .iter()
+        .copied()
         .filter(|one| filter.show.is_empty() || filter.show == type_of(one))
         .filter(|one| filter.matches(|| format!("{} {} {}", one.id, phrases::constraint(l, one), score(one))))
         .collect();
@@ -64,7 +79,7 @@ pub(super) fn list(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &V
         section.panel {
             div.tools {
                 (filter_form(l, view, filter, select("show", l.say("Type", "Tipo"), &filter.show, &types)))
-                (match_count(l, shown.len(), snapshot.constraints.len()))
+                (match_count(l, shown.len(), all.len()))
             }
             (table(shown.chunks(PAGE_SIZE).nth(filter.page).unwrap_or_default(), view, viewer))
             (pager(l, filter, shown.len().div_ceil(PAGE_SIZE), View::Constraints))

@@ -1,4 +1,4 @@
-//! Incidents: on the overview, as a list, and as a report.
+//! Incidents: as a list, and as a report.
 
 use event_log::history::{Outage, duration};
 use event_log::incident::{Bound, Incident, Severity, State, Trigger, Wait};
@@ -16,8 +16,6 @@ use crate::phrases::{Tone, capitalized};
 use crate::translate::Translate;
 use crate::{Details, Filter, Language, View, Viewer};
 
-/// The most open incidents on the overview.
-const OPEN_MAX: usize = 3;
 const PAGE_SIZE: usize = 25;
 /// A report folds a longer list of events.
 const UNFOLDED_EVENTS_MAX: usize = 20;
@@ -49,41 +47,6 @@ fn state(l: Language, incident: &Incident) -> Markup {
         State::Open => pill(Tone::Warn, l.say("Open, warning", "Abierto, aviso")),
         State::Resolved => pill(Tone::Quiet, l.say("Resolved", "Resuelto")),
         State::Unobserved => pill(Tone::Quiet, l.say("End not observed", "Final no observado")),
-    }
-}
-
-/// The open incidents, followed by one line for a recent one.
-pub(super) fn current(incidents: &[Incident], viewer: &Viewer) -> Markup {
-    let l = viewer.language;
-    let (open, ended): (Vec<_>, Vec<_>) = incidents.iter().partition(|incident| incident.is_open());
-    let more = open.len().saturating_sub(OPEN_MAX);
-    let report = |incident: &Incident| html! { a.a href=(View::Incident(incident.id.clone()).address()) { (l.say("View incident", "Ver el incidente")) } };
-    html! {
-        div.notices #incidents {
-            @for incident in open.iter().take(OPEN_MAX) {
-                @let tone = if incident.severity() == Severity::Critical { Tone::Bad } else { Tone::Warn };
-            div class={ "notice " (tone.class()) " incident" } {
-                    div {
-                        (state(l, incident)) " "
-                    small { (l.say("Incident ", "Incidente ")) (incident.id) (l.say(", since ", ", desde ")) (time(viewer, incident.began_ms / 1_000)) }
-                        h2 { (title(l, incident)) }
-                        p { (outcome(l, incident, viewer.now_ms())) }
-                        @if let Some(failure) = incident.unresolved_failure() { (agent_errors(viewer, &failure.resource, &failure.node, &failure.stderr)) }
-                    }
-                    (report(incident))
-                }
-            }
-            @if more > 0 {
-                @let all = View::Incidents(Filter { show: "open".into(), ..Filter::default() });
-                p { (link(&all, &say!(l, "More open incidents: {more}", "Más incidentes abiertos: {more}"))) }
-            }
-            @for incident in ended {
-                div.notice.quiet {
-                    p { (state(l, incident)) " " small { (time(viewer, incident.updated_ms / 1_000)) } " " (title(l, incident)) "; " (outcome(l, incident, viewer.now_ms())) }
-                    (report(incident))
-                }
-            }
-        }
     }
 }
 

@@ -5,7 +5,7 @@ use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot};
 
 use super::missing;
 use crate::components::{
-    act, folded_rows, link, menu, pairs, pill, recent_events, resource_link, state_in, tabs,
+    act, checks, folded_rows, link, menu, pairs, pill, recent_events, resource_link, state_in, tabs,
 };
 use crate::language::say;
 use crate::phrases::{self, Tone};
@@ -36,7 +36,12 @@ pub(super) fn facts(l: Language, snapshot: &Snapshot, node: &Node, with_kind: bo
 /// The primitives and bundles that run on a node.
 fn resources<'a>(snapshot: &'a Snapshot, node: &Node) -> Vec<&'a Resource> {
     let bundles = snapshot.resources.iter().filter(|one| one.collection == Collection::Bundle);
-    let all = snapshot.primitives().into_iter().map(|(one, _)| one).chain(bundles);
+    let all = snapshot
+        .primitives()
+        .into_iter()
+        .map(|(one, _)| one)
+        .filter(|one| !snapshot.is_helper(one))
+        .chain(bundles);
     all.filter(|one| one.places.iter().chain(&one.unclean_places).any(|place| place.node == node.name))
         .collect()
 }
@@ -133,6 +138,7 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
                 h2 { (l.say("Resources", "Recursos")) }
                 (folded_rows(l, &resources))
                 @if resources.is_empty() { p.soft { (l.say("No resources run on this node.", "No se ejecuta ningún recurso en este nodo.")) } }
+                (checks(l, &node.checks))
             }
             section.panel {
                 h2 { @if node.kind == NodeKind::Member { (l.say("Corosync links", "Enlaces de Corosync")) } @else { (l.say("Connection", "Conexión")) } }

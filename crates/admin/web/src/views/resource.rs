@@ -44,11 +44,8 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
     // The constraints of its members and ancestors affect it too.
     let related: Vec<&Resource> =
         all().filter(|one| is_own(&one.id) || subtree(one).iter().any(|member| member.id == id)).collect();
-    let constraints: Vec<_> = snapshot
-        .constraints
-        .iter()
-        .filter(|one| related.iter().any(|resource| one.concerns(&resource.id)))
-        .collect();
+    let mut constraints = constraints::of_administrator(running);
+    constraints.retain(|one| related.iter().any(|resource| one.concerns(&resource.id)));
     html! {
         div.title {
             h1 { (resource.id) } (state_in(l, snapshot, resource))
@@ -252,8 +249,10 @@ fn why(running: &Running, resource: &Resource, view: &View, viewer: &Viewer) -> 
     let options = Settings { now_s: viewer.now_s, zone: viewer.zone, ..Settings::default() };
     let decision = schedule(Arc::clone(&running.cib), &options).ok();
     let answers = decision.and_then(|decision| why::explain(&decision, &resource.id)).unwrap_or_default();
+    // The results of its checks explain a virtual IP better than its generated constraints do.
+    let is_open = resource.meta.iter().all(|(name, _)| name != cib_model::vip::OWNER);
     html! {
-        @for (index, answer) in answers.iter().take(ANSWERS_MAX).enumerate() { (placement(&running.snapshot, answer, index == 0, view, viewer)) }
+        @for (index, answer) in answers.iter().take(ANSWERS_MAX).enumerate() { (placement(&running.snapshot, answer, is_open && index == 0, view, viewer)) }
     }
 }
 
@@ -268,7 +267,7 @@ fn cause(l: Language, snapshot: &Snapshot, reason: &why::Reason) -> String {
 }
 
 /// The score on each node. Nodes with the same score and reasons share a line.
-fn placement(snapshot: &Snapshot, answer: &Answer, is_first: bool, view: &View, viewer: &Viewer) -> Markup {
+fn placement(snapshot: &Snapshot, answer: &Answer, is_open: bool, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let explanation = |group: &why::NodeGroup<'_>| {
         // The default score of zero explains nothing.
@@ -299,7 +298,7 @@ fn placement(snapshot: &Snapshot, answer: &Answer, is_first: bool, view: &View, 
                 .is_none_or(|one| one.places.iter().any(|place| place.node == node))
     };
     html! {
-        details.why open[is_first] {
+        details.why open[is_open] {
             summary {
                 @match &answer.wanted_on {
                     Some(node) if !runs_on(node) => (say!(l, "Plan: why {id} is to run on {node}", "Plan: por qué {id} debe ejecutarse en {node}")),

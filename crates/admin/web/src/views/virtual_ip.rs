@@ -4,11 +4,11 @@ use cib_model::vip::{self, VirtualIp};
 use maud::{Markup, html};
 use snapshot::{Node, NodeKind};
 
-use crate::components::{act_named, pill, resource_link};
+use crate::components::{act_named, checks, pill};
 use crate::phrases::{self, Tone};
 use crate::{Running, View, Viewer};
 
-/// Its health on each node, and its parts. Empty for any other resource.
+/// Its health on each node. Empty for any other resource.
 pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let all = vip::all(&running.cib);
@@ -18,16 +18,10 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
     };
 
     let nodes = running.snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member);
-    let parts =
-        vip.members.iter().map(|(_, member)| member.id()).chain(vip.checks.iter().map(|it| it.resource.id()));
     html! {
         section.panel #virtual-ip {
             h2 { (l.say("Health on each node", "Salud en cada nodo")) }
             ul.rows { @for node in nodes { (row(running, vip, node, view, viewer)) } }
-            details {
-                summary { (l.say("Resources of this virtual IP", "Recursos de esta IP virtual")) }
-                ul.rows { @for part in parts { li { (resource_link(part)) } } }
-            }
         }
     }
 }
@@ -38,9 +32,8 @@ fn row(running: &Running, vip: &VirtualIp<'_>, node: &Node, view: &View, viewer:
     let is_holder =
         running.snapshot.resource(id).is_some_and(|it| it.places.iter().any(|place| place.node == node.name));
     let is_usable = node.state.is_usable();
-    let problems: Vec<String> =
-        vip.results(&node.name).iter().filter_map(|result| result.problem()).collect();
-    let (tone, state) = match problems.is_empty() {
+    let is_healthy = vip.results(&node.name).iter().all(|result| result.problem().is_none());
+    let (tone, state) = match is_healthy {
         _ if !is_usable => phrases::node_state(l, node.state),
         true => (Tone::Good, l.say("Healthy", "Sano")),
         false => (Tone::Bad, l.say("Unhealthy", "No sano")),
@@ -51,9 +44,10 @@ fn row(running: &Running, vip: &VirtualIp<'_>, node: &Node, view: &View, viewer:
             div {
                 strong { (node.name) } " " (pill(tone, state))
                 @if is_holder { " " small { (l.say("has the address", "tiene la dirección")) } }
-                @if is_usable { @for problem in &problems { p { (problem) } } }
+                @if vip.preferred_node() == Some(&node.name) { " " small { (l.say("(preferred)", "(preferido)")) } }
+                (checks(l, node.checks.iter().filter(|it| vip.checks.iter().any(|own| own.resource.id() == it.id))))
             }
-            @if is_usable && !is_holder && problems.is_empty() {
+            @if is_usable && !is_holder && is_healthy {
                 (act_named(viewer, view, "move", &[("resource", id), ("node", &node.name)], l.say("Move here", "Mover aquí")))
             }
         }

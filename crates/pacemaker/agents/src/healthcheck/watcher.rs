@@ -38,7 +38,10 @@ impl Watcher {
         }
 
         let Some(check) = &config.check else { return Ok(()) };
-        self.run_check(check).map_err(|error| format!("the check fails: {error}"))
+        self.run_check(check).map_err(|error| match error.raw_os_error() {
+            Some(number) => error.to_string().replace(&format!(" (os error {number})"), ""),
+            None => error.to_string(),
+        })
     }
 
     /// Of consecutive failures of a program, only the first is logged.

@@ -1,0 +1,302 @@
+//! The text of `relevo status`: the health, the services, the nodes, and each problem with its next step.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use base::Role;
+use base::iso8601::Zone;
+use event_log::history::duration;
+use snapshot::health::{Failover, Level};
+use snapshot::{CheckState, Node, NodeState, Resource, Severity, Snapshot, State, Topic};
+use status::Remedy;
+
+use super::table::{Cell, Page, Style};
+
+/// The most problems, the most warnings, and the most details of one problem.
+const ITEMS_MAX: usize = 3;
+/// More nodes than this are counted instead of named.
+const NAMES_MAX: usize = 3;
+
+/// A table has at most `rows_max` rows.
+pub(super) fn render(snapshot: &Snapshot, rows_max: usize, has_colour: bool) -> Vec<String> {
+    let now_ms = snapshot::incidents::now_ms();
+    let mut page = Page { has_colour, lines: Vec::new() };
+    page.lines
+        .push(format!("Health: {}", page.paint(style(snapshot.health.level), snapshot.health.level.name())));
+
+    let mut services: Vec<_> = snapshot.services().into_iter().map(|it| service_row(snapshot, it)).collect();
+    if services.len() > rows_max {
+        services.sort_by_key(|[_, (_, address), ..]| address.is_empty());
+    }
+    if services.is_empty() {
+        page.paragraph("", Style::Plain, "No services. To add one: relevo vip add ADDRESS");
+    } else {
+        short_table(&mut page, ["SERVICE", "ADDRESS", "STATE", "NODE", "FAILOVER"], services, rows_max);
+    }
+
+    let nodes = snapshot.nodes.iter().filter(|it| it.bundle.is_none()).map(|it| node_row(it, now_ms));
+    short_table(&mut page, ["NODE", "STATE", "CHECKS"], nodes.collect(), rows_max);
+
+    let mut topics = snapshot.digest(now_ms, Zone::Local(sys::clock::utc_offset_s));
+    if snapshot.incidents.iter().any(|it| it.is_open()) {
+        topics.retain(|it| it.incident.is_none_or(|it| it.is_open()));
+    }
+    let (warnings, problems): (Vec<_>, Vec<_>) = topics.iter().partition(|it| it.is_warning());
+    for (list, command) in [(problems, "relevo doctor"), (warnings, "relevo warnings")] {
+        for topic in list.iter().take(ITEMS_MAX) {
+            describe(&mut page, topic, now_ms);
+        }
+        if list.len() > ITEMS_MAX {
+            page.gap();
+            page.paragraph("", Style::Plain, &format!("And {} more: {command}", list.len() - ITEMS_MAX));
+        }
+    }
+
+    if !snapshot.silenced.is_empty() {
+        let mut keys: Vec<String> =
+            snapshot.silenced.iter().take(rows_max).map(ToString::to_string).collect();
+        keys.extend((snapshot.silenced.len() > rows_max).then(|| "...".into()));
+        page.gap();
+        page.paragraph("Silenced: ", Style::Plain, &format!("{} (relevo warnings)", keys.join(", ")));
+    }
+    page.lines
+}
+
+/// Of too many rows, shows those that need attention, and counts the others by their state.
+fn short_table<const N: usize>(
+    page: &mut Page,
+    titles: [&str; N],
+    mut rows: Vec<[Cell; N]>,
+    rows_max: usize,
+) {
+    let mut omitted: BTreeMap<String, usize> = BTreeMap::new();
+    if rows.len() > rows_max
+        && let Some(state) = titles.iter().position(|it| *it == "STATE")
+    {
+        rows.sort_by_key(|row| Reverse(row.iter().map(|(style, _)| *style).max()));
+        for row in rows.split_off(rows_max / 2) {
+            *omitted.entry(row[state].1.clone()).or_default() += 1;
+        }
+    }
+
+    page.gap();
+    page.table(titles, &rows);
+    if !omitted.is_empty() {
+        let counts: Vec<String> = omitted.iter().map(|(state, count)| format!("{count} {state}")).collect();
+        page.paragraph("", Style::Faint, &format!("Not shown: {} (pcs status lists all)", counts.join(", ")));
+    }
+}
+
+fn style(level: Level) -> Style {
+    match level {
+        Level::Stopped => Style::Faint,
+        Level::Ok => Style::Green,
+        Level::Degraded | Level::Unknown => Style::Yellow,
+        Level::Down => Style::Red,
+    }
+}
+
+fn plain(text: impl Into<String>) -> Cell {
+    (Style::Plain, text.into())
+}
+
+fn names(nodes: &[String]) -> Cell {
+    match nodes.len() {
+        0 => plain("-"),
+        1..=NAMES_MAX => plain(nodes.join(", ")),
+        count => plain(format!("{count} nodes")),
+    }
+}
+
+fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
+    let primitive = snapshot.health.primitives.get(&service.id);
+    let address = primitive.and_then(|it| it.place.address.as_deref());
+    let has_role = |role| service.places.iter().any(|it| it.role == role);
+    let is_promoted = has_role(Role::Promoted);
+
+    let (style, state) = match (service.state, service.health) {
+        (State::Starting, _) => (Style::Yellow, "starting"),
+        (State::Stopping, _) => (Style::Yellow, "stopping"),
+        (State::Promoting, _) => (Style::Yellow, "promoting"),
+        (State::Demoting, _) => (Style::Yellow, "demoting"),
+        (State::Migrating, _) => (Style::Yellow, "migrating"),
+        (State::Disabled, _) => (Style::Faint, "disabled"),
+        (State::Stopped, Some(Level::Stopped)) => (Style::Faint, "stopped"),
+        (State::Failed | State::Blocked, Some(Level::Degraded)) => (Style::Yellow, "degraded"),
+        (State::Failed, _) => (Style::Red, "failed"),
+        (State::Blocked, _) => (Style::Red, "blocked"),
+        (State::Unknown, _) => (Style::Red, "unknown"),
+        (State::Stopped, _) | (_, Some(Level::Down)) => (Style::Red, "down"),
+        _ if !service.is_managed => (Style::Yellow, "unmanaged"),
+        (_, Some(Level::Unknown)) => (Style::Yellow, "unknown"),
+        _ if is_promoted => (Style::Green, "promoted"),
+        _ if has_role(Role::Unpromoted) => (Style::Yellow, "unpromoted"),
+        _ if address.is_some() => (Style::Green, "serving"),
+        _ => (Style::Green, "running"),
+    };
+
+    let places = if service.state == State::Unknown { &service.unclean_places } else { &service.places };
+    let nodes: Vec<String> = places
+        .iter()
+        .filter(|it| !is_promoted || it.role == Role::Promoted)
+        .map(|it| it.node.clone())
+        .collect();
+    let failover = match primitive.map(|it| &it.failover) {
+        Some(Failover::To(nodes)) => names(nodes),
+        Some(Failover::Nowhere) => (Style::Yellow, "none".into()),
+        Some(Failover::Tied) => plain("tied"),
+        Some(Failover::Unknown) => (Style::Faint, "unknown".into()),
+        Some(Failover::NotApplicable) | None => plain("-"),
+    };
+    [plain(&service.id), plain(address.unwrap_or("")), (style, state.into()), names(&nodes), failover]
+}
+
+fn node_row(node: &Node, now_ms: i64) -> [Cell; 3] {
+    let (style, state) = match node.state {
+        NodeState::Online => (Style::Green, "online"),
+        NodeState::Standby | NodeState::StandbyOnFail => (Style::Yellow, "standby"),
+        NodeState::Maintenance => (Style::Yellow, "maintenance"),
+        NodeState::Pending => (Style::Yellow, "joining"),
+        NodeState::Leaving => (Style::Yellow, "leaving"),
+        NodeState::Offline => (Style::Red, "offline"),
+        NodeState::Lost => (Style::Red, "unclean"),
+    };
+    [plain(&node.name), (style, state.into()), worst_check(node, now_ms)]
+}
+
+fn worst_check(node: &Node, now_ms: i64) -> Cell {
+    let Some(worst) = node.checks.first() else { return plain("") };
+    let style = match worst.state {
+        CheckState::Passing => return (Style::Green, "passing".into()),
+        CheckState::OtherRole => Style::Faint,
+        CheckState::Uncertain => Style::Yellow,
+        CheckState::Failing => Style::Red,
+    };
+
+    let mut text = format!("{}: {}", worst.target, worst.result);
+    if let Some(since_ms) = worst.failing_since_ms {
+        text += &format!(" (for {})", age(since_ms.cast_signed(), now_ms));
+    }
+    if let others @ 1.. = node.checks.iter().skip(1).filter(|it| it.state == worst.state).count() {
+        text += &format!(", and {others} more");
+    }
+    (style, text)
+}
+
+fn age(since_ms: i64, now_ms: i64) -> String {
+    match now_ms.saturating_sub(since_ms).max(0).unsigned_abs() {
+        ms @ ..60_000 => format!("{} s", ms / 1_000),
+        ms => duration(ms),
+    }
+}
+
+fn describe(page: &mut Page, topic: &Topic<'_>, now_ms: i64) {
+    let style = match topic.severity {
+        Severity::Notice => Style::Plain,
+        Severity::Degraded | Severity::Unknown => Style::Yellow,
+        Severity::Serious | Severity::Down => Style::Red,
+    };
+    page.gap();
+    page.paragraph(if topic.is_warning() { "Warning: " } else { "" }, style, &format!("{}.", topic.title));
+    if let Some(cause) = &topic.cause {
+        page.paragraph("Cause:   ", Style::Plain, &cause.to_string());
+    }
+    if let Some(failure) = topic.incident.and_then(|it| it.unresolved_failure()) {
+        for line in &failure.stderr[failure.stderr.len().saturating_sub(ITEMS_MAX)..] {
+            page.paragraph("       > ", Style::Faint, line);
+        }
+    }
+    for finding in topic.details.iter().take(ITEMS_MAX) {
+        page.paragraph("Now:     ", Style::Plain, &finding.to_string());
+    }
+    if topic.details.len() > ITEMS_MAX {
+        page.paragraph(
+            "Now:     ",
+            Style::Plain,
+            &format!("{} more: relevo doctor", topic.details.len() - ITEMS_MAX),
+        );
+    }
+
+    if let Some(remedy) = &topic.remedy {
+        advise(page, "Next:    ", remedy);
+    }
+    if let Some(remedy) = topic.lead.and_then(|it| it.last_resort.as_ref()) {
+        advise(page, "Or:      ", remedy);
+    }
+    if let Some(incident) = topic.incident {
+        let state = if incident.is_open() {
+            format!("open for {}", age(incident.began_ms, now_ms))
+        } else {
+            format!("ended {} ago", age(incident.updated_ms, now_ms))
+        };
+        page.paragraph("Details: ", Style::Plain, &format!("relevo incidents {} ({state})", incident.id));
+    }
+}
+
+fn advise(page: &mut Page, label: &str, remedy: &Remedy) {
+    // Unlike the command of pcs, this one probes the node first.
+    if let Remedy::EndStandby(node) = remedy {
+        return page.command(label, &format!("relevo drain {node} --undo"));
+    }
+
+    let text = remedy.to_string();
+    if matches!(remedy, Remedy::Manual(_)) || label.len() + text.len() <= super::table::WIDTH {
+        return page.paragraph(label, Style::Plain, &text);
+    }
+
+    page.command(label, &remedy.command());
+    if let Some(note) = remedy.note() {
+        page.paragraph(&" ".repeat(label.len()), Style::Plain, &format!("({note})"));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Two nodes, with `count` resources on the first, and one that may run nowhere.
+    fn cluster(count: usize, node: &str) -> Snapshot {
+        let mut resources = String::new();
+        let mut history = String::new();
+        for n in 0..count {
+            resources += &format!("<primitive id='r{n}' class='lsb' type='x'/>");
+            history += &format!(
+                "<lrm_resource id='r{n}' class='lsb' type='x'><lrm_rsc_op id='r{n}_last_0' operation='start' \
+                 interval='0' call-id='5' rc-code='0' op-status='0' transition-key='1:1:0:x'/></lrm_resource>"
+            );
+        }
+        let text = format!(
+            "<cib have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\
+             <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+             <nodes><node id='1' uname='{node}'/><node id='2' uname='n2'/></nodes>\
+             <resources>{resources}<primitive id='db' class='lsb' type='x'/></resources><constraints>\
+             <rsc_location id='ban' rsc='db' node='{node}' score='-INFINITY'/></constraints></configuration><status>\
+             <node_state id='1' uname='{node}' in_ccm='true' crmd='online' join='member' expected='member'>\
+             <lrm id='1'><lrm_resources>{history}</lrm_resources></lrm></node_state></status></cib>"
+        );
+        Snapshot::new(&xml::Document::parse(&text).unwrap().into(), &Default::default()).unwrap()
+    }
+
+    #[test]
+    fn a_large_cluster_is_short_and_begins_with_its_outage() {
+        let lines = render(&cluster(500, "n1"), 16, false);
+        let text = lines.join("\n");
+        assert!(
+            lines.len() < 45 && lines[0] == "Health: down" && lines[3].starts_with("db       down"),
+            "{text}"
+        );
+        assert!(text.contains("Not shown: 493 running") && text.contains("Next: "), "{text}");
+    }
+
+    #[test]
+    fn long_names_fit_80_columns_and_colour_changes_no_text() {
+        let snapshot = cluster(2, &"n".repeat(90));
+        let lines = render(&snapshot, 16, false);
+        assert!(lines.iter().all(|it| it.chars().count() <= 80 && !it.contains('\x1b')), "{lines:#?}");
+
+        let coloured = format!("m{}", render(&snapshot, 16, true).join("\n"));
+        let parts: Vec<&str> = coloured.split('\x1b').map(|it| it.split_once('m').unwrap().1).collect();
+        assert!(parts.len() > 1);
+        assert_eq!(parts.concat(), lines.join("\n"));
+    }
+}

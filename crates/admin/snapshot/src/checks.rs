@@ -1,0 +1,71 @@
+//! The checks of the virtual IPs on one node, named by what they test.
+
+use base::{Text, text};
+use cib_model::resource::Resource;
+use cib_model::vip::{Level, VirtualIp};
+
+/// Later variants are worse.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum CheckState {
+    Passing,
+    /// It tests for a role, such as primary, that the node does not have.
+    OtherRole,
+    Uncertain,
+    Failing,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Check {
+    /// The id of its resource.
+    pub id: String,
+    /// A URL, a program, a unit, a gateway or the network.
+    pub target: Text,
+    pub state: CheckState,
+    /// The state in words, or the reason of a failure.
+    pub result: Text,
+    pub failing_since_ms: Option<u64>,
+}
+
+/// Each check once, the worst first.
+pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str) -> Vec<Check> {
+    let mut checks = Vec::new();
+    for vip in vips {
+        for (check, found) in vip.checks.iter().zip(vip.results(node)) {
+            let reason = found.reason.map_or_else(|| text!("failing", "falla"), Text::from);
+            let (state, result) = match (found.level, found.warning) {
+                (Some(Level::Failed), _) if check.tests_role() => (CheckState::OtherRole, reason),
+                (Some(Level::Failed), _) => (CheckState::Failing, reason),
+                (_, Some(warning)) => (CheckState::Uncertain, warning.into()),
+                (Some(Level::Healthy), _) => (CheckState::Passing, text!("passing", "correcta")),
+                (Some(Level::Uncertain), _) => (CheckState::Uncertain, text!("changing", "cambiando")),
+                (None, _) => (CheckState::Uncertain, text!("no result", "sin resultado")),
+            };
+
+            let failing_since_ms = found.failing_since_ms.filter(|_| state == CheckState::Failing);
+            checks.push(Check {
+                id: found.check.into(),
+                target: target(check.resource),
+                state,
+                result,
+                failing_since_ms,
+            });
+        }
+    }
+
+    checks.sort_by(|one, other| other.state.cmp(&one.state).then(one.id.cmp(&other.id)));
+    checks.dedup_by(|one, other| one.id == other.id);
+    checks
+}
+
+fn target(check: Resource<'_>) -> Text {
+    if let Some(gateway) = check.parameter("host_list") {
+        return format!("ping {gateway}").into();
+    }
+
+    // The arguments of a program and the query of a URL may be secret.
+    let tested = ["check", "command", "unit"].into_iter().find_map(|name| check.parameter(name));
+    match tested.map(|it| base::hide_embedded_secrets(it, base::HIDDEN_VALUE)) {
+        Some(tested) => tested.split([' ', '?']).next().unwrap_or(&tested).into(),
+        None => text!("network", "red"),
+    }
+}
