@@ -9,6 +9,8 @@ use std::sync::Arc;
 
 use base::ExitCode;
 use base::iso8601::Zone;
+use cib_model::resource::Resource;
+use cib_model::vip;
 use corosync_client::Detection;
 use event_log::seconds;
 use scheduler::{ClusterState, Role, Schedule, Settings};
@@ -115,7 +117,9 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         timeouts.as_ref().map_or(DETECTION_MS, |now| now.token_ms + now.consensus_ms + FORMING_MS);
     let vote_ms = is_live.then(|| (facts.device_vote_ms)()).flatten().unwrap_or(0);
     let before = places(&cluster);
-    let all = services(&cluster, &before);
+    let mut all = services(&cluster, &before);
+    // No client waits for the marker of a virtual IP's check.
+    all.retain(|it| Resource::find(&cib, it.id).and_then(vip::Part::of) != Some(vip::Part::Marker));
     let mut cases = Vec::new();
     for node in nodes.map_err(wrong)? {
         let is_remote = remote::is_remote(&cluster, &node);
@@ -163,7 +167,7 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         return Ok(json_of(&cases, &outages, timeouts.as_ref()));
     }
 
-    let helpers = cib_model::vip::helpers(&cib);
+    let helpers = vip::helpers(&cib);
     for ids in cases.iter_mut().flat_map(|case| [&mut case.back, &mut case.away]) {
         ids.retain(|id| !helpers.contains(id));
     }
