@@ -75,7 +75,10 @@ fn locate(state: &mut ClusterState, primitive: ResourceIdx) {
 }
 
 fn pending(presence: &Presence) -> Option<Pending> {
-    Some(Pending { task: presence.pending.clone()?, node: presence.node })
+    // If the first run of a monitor fails, its pending record outlasts the stop.
+    let task =
+        presence.pending.clone().filter(|task| *task != base::Task::Monitor || presence.is_active())?;
+    Some(Pending { task, node: presence.node })
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

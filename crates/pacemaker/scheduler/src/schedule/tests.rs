@@ -211,6 +211,17 @@ fn a_dependent_restarts_with_a_failed_resource() {
 }
 
 #[test]
+fn a_monitor_is_pending_only_where_its_resource_is_active() {
+    let monitor = "<lrm_rsc_op id='a_monitor_5' operation='monitor' interval='5' call-id='-1' op-status='-1' \
+                   rc-code='193' transition-key='2:1:0:dc' last-rc-change='2'/></lrm_resource>";
+    for (results, expected) in [("start=0@1", true), ("start=0@1 stop=0@3", false)] {
+        let mut example = Example::default().primitive("a", "").recorded("a", 1, results);
+        example.history[0] = example.history[0].replace("</lrm_resource>", monitor);
+        assert_eq!(example.state().resources().any(|(_, own)| own.pending.is_some()), expected);
+    }
+}
+
+#[test]
 fn a_disabled_resource_stops_its_dependent() {
     let example = Example::default().primitive("db", "target-role=Stopped").primitive("web", "");
     let schedule = example.order("db", "web").started("web", 1, 0).schedule();
