@@ -68,7 +68,7 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         keep("vip-instances", &text)?;
     }
     if matches!(wanted, "vip" | "all") {
-        eprintln!("\n▸ bench vip: Relevo and keepalived (about six minutes)");
+        eprintln!("\n▸ bench vip: Relevo and keepalived (about twelve minutes)");
         let text = vip::run(&program)?;
         println!("{text}");
         keep("vip", &text)?;

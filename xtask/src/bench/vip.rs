@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::Stdio;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use lab::LabOptions;
 
@@ -67,6 +67,9 @@ const FAULTS: [(&str, Fault); 4] = [
     ("nginx is killed", Fault::Service),
     ("power cut", Fault::Power),
 ];
+/// These are measured on a second pair, which has a notify script.
+const WITH_SCRIPT: [&str; 2] =
+    ["power cut, with a notify script", "a node boots alone, from the start of the services"];
 const ROUNDS: u32 = 5;
 /// Each round waits this much longer before its faults, which spreads them evenly over timers of 1 s, 100 ms and 50 ms.
 pub(super) const PHASE_STEP: Duration = Duration::from_millis(220);
@@ -111,11 +114,12 @@ pub(super) fn add_idle_costs(cluster: &Cluster, rows: &mut [String]) -> Result<(
 /// Returns the tables as Markdown.
 pub fn run(program: &Path) -> Result<String, String> {
     let mut rows = FAULTS.map(|(name, ..)| format!("| {name} |"));
+    let mut script_rows = WITH_SCRIPT.map(|name| format!("| {name} |"));
     let mut idle_rows = IDLE_COSTS.map(|name| format!("| {name} |"));
     for (_, product) in PRODUCTS {
         let mut outages = FAULTS.map(|_| Vec::new());
         for round in 0..ROUNDS {
-            let cluster = set_up(program, product)?;
+            let cluster = set_up(program, product, None)?;
             if round == 0 {
                 restore(&cluster, product)?;
                 add_idle_costs(&cluster, &mut idle_rows)?;
@@ -126,7 +130,9 @@ pub fn run(program: &Path) -> Result<String, String> {
                 values.push(outage_ms(&cluster, product, fault)?);
             }
         }
-        for (row, values) in rows.iter_mut().zip(outages) {
+        for (row, values) in
+            rows.iter_mut().zip(outages).chain(script_rows.iter_mut().zip(with_script(program, product)?))
+        {
             row.push_str(&format!(" {} |", show(&values)));
         }
     }
@@ -134,9 +140,42 @@ pub fn run(program: &Path) -> Result<String, String> {
     Ok(format!(
         "### Longest time without a page ({ROUNDS} rounds)\n\n| ms | {names} |\n|---|---|---|---|---|\n{}\n\n\
          ### Idle cost of the holder, without pcsd\n\n| | {names} |\n|---|---|---|---|---|\n{}\n",
-        rows.join("\n"),
+        [&rows[..], &script_rows].concat().join("\n"),
         idle_rows.join("\n")
     ))
+}
+
+/// The times of [`WITH_SCRIPT`].
+fn with_script(program: &Path, product: Product) -> Result<[Vec<f64>; 2], String> {
+    let mut power_cuts = Vec::new();
+    let mut boots = Vec::new();
+    for round in 0..ROUNDS {
+        let cluster = set_up(program, product, Some("/bin/true"))?;
+        restore(&cluster, product)?;
+        std::thread::sleep(PHASE_STEP * round);
+        power_cuts.push(outage_ms(&cluster, product, Fault::Power)?);
+        boots.push(lone_boot_ms(&cluster, product)?);
+    }
+    Ok([power_cuts, boots])
+}
+
+/// Restarts nodo2 while nodo1 is off. Its services start by hand, because a lab host boots without `up0`.
+fn lone_boot_ms(cluster: &Cluster, product: Product) -> Result<f64, String> {
+    let (preparation, start) = match product {
+        Product::Relevo { .. } => ("pcs cluster disable", "systemctl start corosync pacemaker".into()),
+        Product::Keepalived { .. } => {
+            ("cp /run/k.conf /etc", format!("cp /etc/k.conf /run; {}", start_keepalived()))
+        }
+    };
+    cluster.must("nodo2", preparation)?;
+    cluster.lab.kill("nodo2").and_then(|()| cluster.lab.boot("nodo2")).map_err(|error| error.to_string())?;
+    prepare_host(cluster, "nodo2", 22)?;
+
+    let began = Instant::now();
+    cluster.must("nodo2", &start)?;
+    let request = format!("curl -sf -m 0.05 --noproxy '*' http://{VIP}/");
+    cluster.until("nodo2 serves", |c| c.must("host", &request).is_ok())?;
+    Ok(began.elapsed().as_secs_f64() * 1e3)
 }
 
 pub(super) fn start_keepalived() -> String {
@@ -151,36 +190,41 @@ pub(super) fn hosts(program: &Path) -> Result<Cluster, String> {
 
     let (cluster, _) = Cluster::authenticated(LabOptions::new(program), 2)?;
     cluster.must("host", "ip addr add 172.30.0.1/24 dev eth0")?;
-    for (node, last) in [("nodo1", 21), ("nodo2", 22)] {
-        let script = format!(
-            "set -e; ip link add up0 link eth0 type macvlan mode bridge
-             sysctl -qw net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.rp_filter=0
-             ip addr add 172.30.0.{last}/24 dev up0; ip link set up0 up
-             mount -t tmpfs conf /etc/nginx; echo '{NGINX}' >/etc/nginx/nginx.conf; systemctl restart nginx"
-        );
-        cluster.must(node, &script)?;
-        cluster.until("nginx answers", |c| c.must(node, "curl -sf http://127.0.0.1/").is_ok())?;
-    }
+    prepare_host(&cluster, "nodo1", 21)?;
+    prepare_host(&cluster, "nodo2", 22)?;
     Ok(cluster)
 }
 
-fn set_up(program: &Path, product: Product) -> Result<Cluster, String> {
+fn prepare_host(cluster: &Cluster, node: &str, last: u8) -> Result<(), String> {
+    let script = format!(
+        "set -e; ip link add up0 link eth0 type macvlan mode bridge
+         sysctl -qw net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.rp_filter=0
+         ip addr add 172.30.0.{last}/24 dev up0; ip link set up0 up
+         mount -t tmpfs conf /etc/nginx; echo '{NGINX}' >/etc/nginx/nginx.conf; systemctl restart nginx"
+    );
+    cluster.must(node, &script)?;
+    cluster.until("nginx answers", |c| c.must(node, "curl -sf http://127.0.0.1/").is_ok()).map(drop)
+}
+
+fn set_up(program: &Path, product: Product, script: Option<&str>) -> Result<Cluster, String> {
     let cluster = hosts(program)?;
     for (node, priority) in [("nodo1", 150), ("nodo2", 100)] {
         if let Product::Keepalived { interval_s } = product {
+            let notify = script.map(|path| format!("notify_master {path}")).unwrap_or_default();
             let conf = format!(
                 "global_defs {{\n vrrp_version 3\n script_user root\n}}\n\
                  vrrp_script web {{\n script \"/usr/bin/curl -sf -o /dev/null http://127.0.0.1/\"\n interval 1\n}}\n\
                  vrrp_instance v {{\n interface up0\n virtual_router_id 7\n priority {priority}\n advert_int {interval_s}\n\
-                 virtual_ipaddress {{\n {VIP}/24\n }}\n track_script {{\n web\n }}\n}}"
+                 virtual_ipaddress {{\n {VIP}/24\n }}\n track_script {{\n web\n }}\n {notify}\n}}"
             );
             cluster.must(node, &format!("echo '{conf}' >/run/k.conf; {}", start_keepalived()))?;
         }
     }
     if let Product::Relevo { options } = product {
+        let notify = script.map(|path| format!("--notify-master {path}")).unwrap_or_default();
         let line = format!(
             "relevo vip add {VIP}/24 --nodes nodo1.example.com,nodo2.example.com --service systemd:nginx \
-             --check http://127.0.0.1/ --yes {options}"
+             --check http://127.0.0.1/ --yes {options} {notify}"
         );
         cluster.must("nodo1", &line)?;
     }

@@ -10,6 +10,7 @@ use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
 use scheduler::ClusterState;
 use status::Remedy;
 
+use crate::ring_settings::{VIP_CONSENSUS, VIP_DEADTIME};
 use crate::{Code, Finding, RingSettings};
 
 /// The fence agent that writes to SBD disks.
@@ -80,7 +81,31 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
         );
         found.push(hazard(summary, Remedy::Protect));
     }
+    found.extend(ring.and_then(|ring| vip_settings(cluster, ring)));
     found
+}
+
+/// The timeouts of `relevo vip` in a cluster that has more at stake than addresses.
+fn vip_settings(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> {
+    let cib = &cluster.config.cib;
+    let present = [
+        ring.has_vip_consensus().then_some(VIP_CONSENSUS),
+        ring.has_vip_deadtime(cib).then_some(VIP_DEADTIME),
+    ];
+    let settings =
+        Vec::from_iter(present.iter().flatten().map(|(name, value)| format!("{name}={value}"))).join(", ");
+    if settings.is_empty()
+        || !(cluster.config.options.fencing_enabled || Resource::all(cib).any(may_hold_data))
+    {
+        return None;
+    }
+
+    let summary = text!(
+        "With the short timeouts of relevo vip ({settings}), a slow node can be fenced, or a resource can run twice",
+        "Con los timeouts cortos de relevo vip ({settings}), un nodo lento puede sufrir fencing, o un recurso puede \
+         ejecutarse dos veces"
+    );
+    Some(hazard(summary, Remedy::Protect))
 }
 
 /// A pair that has nothing to lose by starting alone, but whose addresses stay down if only one node returns after a power cut.
@@ -106,7 +131,7 @@ pub fn can_both_fence(cluster: &ClusterState, ring: &RingSettings) -> bool {
 }
 
 /// Addresses, their parts and services that run on every node lose nothing when both nodes run them.
-fn may_hold_data(resource: Resource<'_>) -> bool {
+pub fn may_hold_data(resource: Resource<'_>) -> bool {
     let is_cloned_unit = resource.wrapper().is_some() && resource.agent().class == "systemd";
     resource.is(Kind::Primitive) && Part::by_agent(resource).is_none() && !is_cloned_unit
 }

@@ -17,7 +17,7 @@ pub mod log_files;
 mod missing_agents;
 mod nodes;
 mod resources;
-mod ring_settings;
+pub mod ring_settings;
 mod risks;
 pub mod secrets;
 mod warnings;

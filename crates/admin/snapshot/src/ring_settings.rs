@@ -9,6 +9,14 @@ const DEVICE: DeviceTimeouts = DeviceTimeouts { timeout_ms: 10_000, sync_timeout
 /// How much longer than Corosync may be unresponsive a watchdog timeout should be, in seconds.
 const WATCHDOG_MARGIN_S: u64 = 5;
 
+/// The name of a cluster that `relevo vip` has created.
+pub const VIP_CLUSTER: &str = "relevo";
+/// The options of `totem` that such a cluster has while a failover runs commands. VRRP takes over after 2.6 to 3.6 s.
+pub const VIP_TOKEN: (&str, &str) = ("token", "2500");
+pub const VIP_CONSENSUS: (&str, &str) = ("consensus", "300");
+/// The cluster property with which one of its nodes serves soon after it has booted alone.
+pub const VIP_DEADTIME: (&str, &str) = ("dc-deadtime", "2s");
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RingSettings {
     pub nodes: usize,
@@ -18,6 +26,8 @@ pub struct RingSettings {
     pub is_two_node: bool,
     /// `wait_for_all` is explicitly off.
     pub skips_wait_for_all: bool,
+    /// Its name is [`VIP_CLUSTER`].
+    pub is_vip_cluster: bool,
     pub device: Option<DeviceTimeouts>,
 }
 
@@ -42,6 +52,7 @@ impl RingSettings {
             consensus_ms: totem("consensus").unwrap_or(token_ms * 6 / 5),
             is_two_node: number(conf.value_in("quorum", "two_node")).is_some_and(|value| value != 0),
             skips_wait_for_all: number(conf.value_in("quorum", "wait_for_all")) == Some(0),
+            is_vip_cluster: conf.cluster_name() == Some(VIP_CLUSTER),
             device: conf.quorum_device().map(|device| DeviceTimeouts {
                 timeout_ms: number(device.value("timeout")).unwrap_or(DEVICE.timeout_ms),
                 sync_timeout_ms: number(device.value("sync_timeout")).unwrap_or(DEVICE.sync_timeout_ms),
@@ -49,10 +60,29 @@ impl RingSettings {
         }
     }
 
+    pub fn has_vip_consensus(&self) -> bool {
+        self.is_vip_cluster && VIP_CONSENSUS.1.parse() == Ok(self.consensus_ms)
+    }
+
+    pub fn has_vip_deadtime(&self, cib: &xml::Document) -> bool {
+        self.is_vip_cluster && cib_model::properties::configured(cib, VIP_DEADTIME.0) == Some(VIP_DEADTIME.1)
+    }
+
     /// The time that Corosync may need to form a new membership after a node has failed.
     pub fn membership_s(&self) -> u64 {
         (self.token_ms + self.consensus_ms).div_ceil(1_000)
     }
+}
+
+/// The options of `totem` that still have the values of `relevo vip`.
+pub fn vip_timeouts(conf: &Section) -> Vec<(&'static str, &'static str)> {
+    if !RingSettings::of(conf).has_vip_consensus() {
+        return Vec::new();
+    }
+    [VIP_TOKEN, VIP_CONSENSUS]
+        .into_iter()
+        .filter(|(name, value)| conf.value_in("totem", name) == Some(*value))
+        .collect()
 }
 
 impl Default for DeviceTimeouts {

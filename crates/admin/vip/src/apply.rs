@@ -16,7 +16,7 @@ use super::edit::{Edit, EditReport};
 use super::keepalived::{self, Control};
 use super::plan::failure_on_all;
 use super::survey::{self, Question};
-use super::{Plan, Request, SETTLE, Step, new_cluster, pairs};
+use super::{Plan, Request, SETTLE, Step, fast, new_cluster};
 
 /// How long a service that has just started may take to pass its check.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(15);
@@ -156,11 +156,7 @@ fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
                 return Err(Error::failed(ApplyReport::WasStopped));
             }
             // The plan has explained what this means.
-            without(
-                env,
-                |report| !report.is_error(),
-                |env| property::set(env, &pairs(&[("stonith-enabled", "false")])),
-            )
+            without(env, |report| !report.is_error(), |env| property::set(env, &fast::new_properties()))
         }
         Step::SetTotem { options, .. } => set_totem(env, options),
         Step::Edit(edit) => save(env, &[edit]).map(drop),

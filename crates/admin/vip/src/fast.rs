@@ -1,9 +1,16 @@
-//! The token timeout of `--fast`. It is shared by all fast addresses, and each of them remembers what it replaced.
+//! The timeouts that `relevo vip` sets for the cluster.
+//!
+//! The token timeout of `--fast` is shared by all fast addresses, and each of them remembers what it replaced.
 
+use admin::property;
 use cib_model::Pairs;
-use cib_model::vip::{self, VirtualIp};
+use cib_model::resource::Resource;
+use cib_model::vip::{self, Part, VirtualIp};
 use corosync_conf::Section;
-use snapshot::hazards::FAST_TOKEN_MS;
+use snapshot::hazards::{FAST_TOKEN_MS, may_hold_data};
+use snapshot::ring_settings::{
+    RingSettings, VIP_CLUSTER, VIP_CONSENSUS, VIP_DEADTIME, VIP_TOKEN, vip_timeouts,
+};
 use xml::Document;
 
 use super::{Step, pairs};
@@ -13,6 +20,13 @@ pub(super) const SAVED: &str = "relevo-vip-fast";
 const DEFAULTS: &str = ",";
 /// How long an interface may be down before a fast address moves.
 pub(super) const HOLD_MS: u32 = 150;
+/// After this time a silent node is removed under the short timeouts.
+const SHORT_DETECTION_MS: u64 = 750;
+
+/// The properties of a new cluster.
+pub(super) fn new_properties() -> Pairs {
+    pairs(&[("stonith-enabled", "false"), VIP_DEADTIME])
+}
 
 fn fast_values() -> String {
     format!("{FAST_TOKEN_MS},0")
@@ -40,6 +54,10 @@ pub(super) fn saved_by<'a>(vip: &VirtualIp<'a>) -> Option<&'a str> {
 
 /// The value of [`SAVED`] for an address that is to be fast.
 pub(super) fn to_save(cib: &Document, conf: Option<&Section>) -> String {
+    if conf.is_some_and(|conf| vip_timeouts(conf).contains(&VIP_TOKEN)) {
+        return DEFAULTS.into();
+    }
+
     let current = configured(conf);
     if current != fast_values() {
         return current;
@@ -62,4 +80,113 @@ pub(super) fn end(cib: &Document, conf: Option<&Section>, ending: &VirtualIp<'_>
     let is_needed = vip::all(cib).iter().any(|other| other.id != ending.id && saved_by(other).is_some());
     (is_in_effect(conf) && !is_needed)
         .then(|| Step::SetTotem { options: options(saved), previous: options(&fast_values()) })
+}
+
+/// The settings of corosync.conf that decide the timeouts, as they will be after these steps.
+pub(super) fn conf_after(conf: Option<&Section>, steps: &[Step]) -> Section {
+    let mut conf = conf.cloned().unwrap_or_default();
+    for step in steps {
+        match step {
+            Step::SetUpCluster(plan) => {
+                conf.ensure("totem").set("cluster_name", &plan.name);
+                conf.ensure("nodelist").sections = vec![Section::new("node"); plan.nodes.len()];
+            }
+            Step::SetTotem { options, .. } => {
+                for (name, value) in options.iter() {
+                    conf.ensure("totem").set(name, value);
+                }
+            }
+            _ => {}
+        }
+    }
+    conf
+}
+
+/// What a false failure verdict would affect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stake {
+    Addresses,
+    /// The cluster does not shorten its timeouts by itself.
+    Commands,
+    FencingOrData,
+}
+
+impl Stake {
+    /// `deleted` has the ids of the resources that are about to go.
+    pub fn of(cib: &Document, has_fencing: bool, deleted: &[String]) -> Stake {
+        let kept = || Resource::all(cib).filter(|resource| !deleted.iter().any(|id| id == resource.id()));
+        if has_fencing || property::in_effect(cib).is_on("have-watchdog") || kept().any(may_hold_data) {
+            Stake::FencingOrData
+        } else if kept().any(|resource| matches!(Part::of(resource), Some(Part::Hook | Part::Notify))) {
+            Stake::Commands
+        } else {
+            Stake::Addresses
+        }
+    }
+}
+
+fn has_own_timeouts(conf: &Section) -> bool {
+    ["token", "token_coefficient", "consensus"].iter().any(|name| conf.value_in("totem", name).is_some())
+}
+
+/// Gives a cluster of `relevo vip` the timeouts of VRRP while it runs commands, unless it has others.
+pub(super) fn for_commands(conf: &Section, stake: Stake) -> Option<Step> {
+    let unset = |options: &[(&str, &str)]| {
+        Pairs(options.iter().map(|(name, _)| (name.to_string(), String::new())).collect())
+    };
+
+    if stake != Stake::Commands || is_in_effect(Some(conf)) {
+        let present = vip_timeouts(conf);
+        return (!present.is_empty())
+            .then(|| Step::SetTotem { options: unset(&present), previous: pairs(&present) });
+    }
+
+    let wanted = [VIP_TOKEN, VIP_CONSENSUS];
+    (conf.cluster_name() == Some(VIP_CLUSTER) && !has_own_timeouts(conf))
+        .then(|| Step::SetTotem { options: pairs(&wanted), previous: unset(&wanted) })
+}
+
+/// The sentence of a plan that says when a failed node loses its addresses.
+pub(super) fn detection_note(conf: &Section, stake: Stake) -> String {
+    let ring = RingSettings::of(conf);
+    let time_ms = if is_in_effect(Some(conf)) && conf.value_in("totem", "consensus").is_none() {
+        FAST_TOKEN_MS * 3 / 2
+    } else if stake == Stake::Addresses && !has_own_timeouts(conf) {
+        SHORT_DETECTION_MS
+    } else {
+        ring.token_ms + ring.consensus_ms
+    };
+    format!(
+        "A node that is silent, or has lost the cluster's network, counts as failed after {} s.",
+        time_ms as f64 / 1e3
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_timeouts_for_commands_come_and_go_with_them_and_override_nothing() {
+        let ours = "cluster_name: relevo\ntoken: 2500\nconsensus: 300";
+        for (totem, stake, expected) in [
+            ("cluster_name: relevo", Stake::Commands, "2.8 s"),
+            ("cluster_name: relevo", Stake::FencingOrData, "6.6 s"),
+            ("cluster_name: other", Stake::Commands, "6.6 s"),
+            ("cluster_name: relevo\ntoken: 5000", Stake::Commands, "11 s"),
+            ("cluster_name: relevo\ntoken: 2500", Stake::Addresses, "5.5 s"),
+            (
+                "cluster_name: relevo\ntoken: 150\ntoken_coefficient: 0\nconsensus: 300",
+                Stake::Commands,
+                "0.225 s",
+            ),
+            (ours, Stake::Addresses, "0.75 s"),
+            (ours, Stake::FencingOrData, "6.6 s"),
+        ] {
+            let conf = Section::parse(&format!("totem {{\n{totem}\n}}\n")).unwrap();
+            let after = conf_after(Some(&conf), for_commands(&conf, stake).as_slice());
+            assert!(detection_note(&after, stake).contains(expected), "{totem}: {stake:?}");
+            assert_eq!(for_commands(&after, stake), None);
+        }
+    }
 }

@@ -15,7 +15,7 @@ use super::plan::PlanReport;
 use super::survey::Survey;
 use super::{Step, pairs};
 
-pub(super) const NAME: &str = "relevo";
+pub(super) const NAME: &str = snapshot::ring_settings::VIP_CLUSTER;
 /// The UDP port of the first link. Each further link has the next one.
 const FIRST_PORT: usize = 5405;
 /// The start of the cluster has waited for the nodes already.

@@ -25,8 +25,8 @@ use super::{Request, Role, Step, conversion, fast, new_cluster};
 
 const NO_FENCING: &str = "The cluster has no fencing, so nodes that lose contact can both hold the address. Run \
     'relevo protect' before you add a database or shared storage.";
-const STARTS_ALONE: &str = "With wait_for_all=0, a node that boots while its peer is down takes the address after at most \
-    dc-deadtime (20 s). 'relevo protect' reverts this.";
+const STARTS_ALONE: &str = "With wait_for_all=0 and dc-deadtime=2s, a node that boots alone takes the address after about 3 s, \
+    unless its peer serves it. 'relevo protect' reverts this.";
 const WAITS_FOR_ALL: &str = "wait_for_all stays on, so a node that boots while its peer is down does not take the address. To \
     change that, stop the cluster and run: pcs quorum update wait_for_all=0";
 
@@ -530,11 +530,14 @@ impl Planner {
         steps.extend(postponed.into_iter().map(Step::Edit));
         steps.extend(self.holders.iter().map(|holder| Step::Edit(Edit::Unconstrain(pin_id(holder)))));
 
+        let stake = fast::Stake::of(&self.cib, self.has_fencing, &obsolete);
         if !obsolete.is_empty() {
             steps.push(Step::Delete(obsolete));
         }
         steps.extend(adoption.into_iter().map(Step::Edit));
         steps.extend(self.last);
+        steps.extend(fast::for_commands(&fast::conf_after(self.conf.as_ref(), &steps), stake));
+        self.notes.push(fast::detection_note(&fast::conf_after(self.conf.as_ref(), &steps), stake));
 
         for id in role_checks {
             self.notes.push(format!(
@@ -703,8 +706,6 @@ fn notes(layout: &Layout<'_>) -> Vec<String> {
             "A node that stalls for {FAST_TOKEN_MS} ms, as during a snapshot or a live migration, counts as failed. This applies \
              to all resources of the cluster, until no address has --fast."
         ));
-    } else if !wanted.hooks.is_empty() {
-        notes.push("A silent node gets the full token timeout (3 s by default), because a false verdict would run the commands.".into());
     }
     notes
 }

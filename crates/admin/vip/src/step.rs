@@ -104,7 +104,7 @@ impl fmt::Display for Step {
                 f.write_str(" --enable --start --wait")
             }
             Step::StartCluster => f.write_str("pcs cluster enable --all && pcs cluster start --all --wait"),
-            Step::DisableFencing => f.write_str("pcs property set stonith-enabled=false"),
+            Step::DisableFencing => write!(f, "pcs property set{}", words(&super::fast::new_properties())),
             Step::SetTotem { options, .. } => write!(f, "pcs cluster config update totem{}", words(options)),
             Step::Edit(edit) => edit.fmt(f),
             Step::AwaitChecks(_) | Step::AwaitStart(_) => f.write_str("pcs status wait"),

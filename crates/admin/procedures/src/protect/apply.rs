@@ -66,6 +66,7 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<bool, Error> {
 fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
     match step {
         Step::WaitForAll => set_wait_for_all(env, ""),
+        Step::ResetTimeouts(options) => set_totem(env, options.iter().map(|(name, _)| (*name, ""))),
         Step::StartWitness(name) => {
             let hosts = host::find_all(env.paths, std::slice::from_ref(name))?;
             let replies =
@@ -128,6 +129,11 @@ fn set_delay(env: &mut Env<'_>, delay: &FencingDelay) -> Result<(), Error> {
 
     // A device restarts when its parameters change.
     env.wait(SETTLE)
+}
+
+fn set_totem<'a>(env: &mut Env<'_>, options: impl Iterator<Item = (&'a str, &'a str)>) -> Result<(), Error> {
+    let totem = Pairs(options.map(|(name, value)| (name.into(), value.into())).collect());
+    cluster::update_config(env, &cluster::ConfigUpdate { totem, ..Default::default() })
 }
 
 fn set_wait_for_all(env: &mut Env<'_>, value: &str) -> Result<(), Error> {
@@ -214,6 +220,11 @@ fn undo(env: &mut Env<'_>, begun: &[Step], before: &xml::Document) -> bool {
     for step in begun.iter().rev() {
         if let Step::SetProperties(pairs) = step {
             is_undone &= attempt(env, |env| restore_properties(env, pairs, before));
+        }
+        if let Step::ResetTimeouts(options) = step
+            && is_undone
+        {
+            is_undone = attempt(env, |env| set_totem(env, options.iter().copied()));
         }
         if let Step::DelayFencing(delay) = step {
             is_undone &= attempt(env, |env| set_delay(env, &delay.reverted()));

@@ -8,6 +8,7 @@ use cib_model::Pairs;
 use fencer::sbd::SbdState;
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, NodeSbd};
+use snapshot::ring_settings::{VIP_DEADTIME, vip_timeouts};
 use snapshot::{DeviceTimeouts, RingSettings};
 use status::Remedy;
 use status::fencing_delay::FencingDelay;
@@ -223,7 +224,7 @@ impl Planner<'_> {
     fn plan(&self, method: Method) -> Result<Plan, Refusal> {
         let mut plan = Plan { method, steps: Vec::new(), timeouts: None };
         let mut properties = Pairs::default();
-        let mut ring = RingSettings::of(&self.facts.conf);
+        let mut ring = self.reset_timeouts(&mut plan.steps);
         if !self.cluster.config.options.fencing_enabled
             && let Some(hazard) = hazards::short_token(&ring)
         {
@@ -242,6 +243,10 @@ impl Planner<'_> {
         if !self.cluster.config.options.fencing_enabled {
             properties.set(&property_name(&self.facts.cib, "stonith-enabled"), "true");
         }
+        // Otherwise a node that boots a little later than the others would be fenced.
+        if ring.has_vip_deadtime(&self.facts.cib) {
+            properties.set(VIP_DEADTIME.0, "");
+        }
         if let Some(gap) = protection(self.cluster)
             .filter(|found| found.remedy.is_some() && plan.steps.is_empty() && properties.is_empty())
         {
@@ -258,6 +263,20 @@ impl Planner<'_> {
         }
         let restarts = plan.steps.iter().any(|step| matches!(step, Step::Restart(_) | Step::StopAll));
         if restarts && self.has_unmanaged_resources() { Err(Refusal::Unmanaged) } else { Ok(plan) }
+    }
+
+    /// Ends the timeouts of `relevo vip`. Returns the settings after that, on which the timeouts of SBD depend.
+    fn reset_timeouts(&self, steps: &mut Vec<Step>) -> RingSettings {
+        let mut conf = self.facts.conf.clone();
+        let options = vip_timeouts(&conf);
+        for (name, _) in &options {
+            conf.ensure("totem").set(name, "");
+        }
+
+        if !options.is_empty() {
+            steps.push(Step::ResetTimeouts(options));
+        }
+        RingSettings::of(&conf)
     }
 
     /// The step that gives a pair a delay, including the device that `steps` create.

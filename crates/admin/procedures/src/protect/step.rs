@@ -16,6 +16,8 @@ use status::fencing_delay::FencingDelay;
 pub enum Step {
     /// Removes the `wait_for_all: 0` of `relevo vip add`. It matters only when a node starts, so no restart is needed.
     WaitForAll,
+    /// Removes the options of `totem` to which `relevo vip add` has given these values.
+    ResetTimeouts(Vec<(&'static str, &'static str)>),
     StartWitness(String),
     FormatDisk {
         path: String,
@@ -90,6 +92,10 @@ impl fmt::Display for Step {
             }
             Step::WaitForAll => {
                 f.write_str("sed -i /wait_for_all:/d /etc/corosync/corosync.conf && pcs cluster sync")
+            }
+            Step::ResetTimeouts(options) => {
+                f.write_str("pcs cluster config update totem")?;
+                options.iter().try_for_each(|(name, _)| write!(f, " {name}="))
             }
             Step::DelayFencing(delay) => delay.fmt(f),
             Step::StopAll => f.write_str("pcs cluster stop --all"),
