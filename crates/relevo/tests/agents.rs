@@ -6,6 +6,8 @@ use std::process::Command;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_relevo");
 const AGENTS: &str = "/usr/lib/ocf/resource.d";
+/// The agents of Debian 13 in the target directory, where `cargo xtask test --install` unpacks them.
+const DEBIAN_13: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/../pacemaker-3/root/usr/lib/ocf");
 
 /// Two interfaces with addresses of their own, and a `/run` for the agents' files.
 const HOST: &str = "
@@ -23,6 +25,7 @@ const STEPS: &str = "
         find /run -type f ! -name 'send_arp*' ! -name reason \\( -size 0 -print -o -exec grep -H '' {} + \\) | sort
     }
     for step in $STEPS; do
+        [ $step = fault ] && { fault; continue; }
         export OCF_RESKEY_CRM_meta_interval=${step#*:}
         $AGENT ${step%:*} >/dev/null 2>/run/reason </dev/null
         echo \"${step%:*} $?\"
@@ -144,6 +147,55 @@ fn addresses_in_all_forms() {
     ADDRESS.compare(false, "ip addr add 172.31.0.100/32 dev lo", &[ip]);
     ADDRESS.compare(false, "ip addr add 172.31.0.100/24 dev eth1", &[ip]);
     ADDRESS.compare(false, "ip link set eth0 down; ip link set eth0 up", &[ip]);
+}
+
+/// `installation` makes the packaged agent the one to compare with.
+fn compare_in_unusual_networks(installation: &str) {
+    const SECOND_PORT: &str = "ip addr add 172.31.0.12/16 dev eth1";
+    let agents = Agents { steps: "monitor:0 start:0 fault monitor:10000 stop:0", ..ADDRESS };
+    let ip = ("ip", "172.31.0.100");
+    let far = ("ip", "192.0.2.7");
+
+    for (before, parameters) in [
+        ("", &[ip, ("iflabel", "web"), ("broadcast", "+"), ("noprefixroute", "true")][..]),
+        ("", &[ip, ("cidr_netmask", "8")]),
+        ("", &[ip, ("nic", "eth7"), ("cidr_netmask", "16")]),
+        ("", &[ip, ("nic", "eth1")]),
+        (SECOND_PORT, &[ip]),
+        (&format!("{SECOND_PORT} metric 600"), &[ip, ("cidr_netmask", "32")]),
+        (&format!("{SECOND_PORT} metric 600"), &[ip, ("nic", "eth1")]),
+        ("ip addr add 172.31.0.12/24 dev eth1", &[ip, ("cidr_netmask", "16")]),
+        ("ip addr add 172.31.0.100/32 dev eth0", &[ip]),
+        ("ip route add 192.0.2.0/24 dev eth1", &[far, ("cidr_netmask", "32")]),
+        ("ip route add 192.0.2.0/24 via 10.9.0.2", &[far]),
+        // NetworkManager adds the route itself.
+        (
+            "ip addr add 192.0.2.1/24 brd + dev eth1 noprefixroute
+          ip route add 192.0.2.0/24 dev eth1 proto kernel src 192.0.2.1 metric 100",
+            &[far],
+        ),
+        ("ip link set eth0 down", &[ip, ("nic", "eth0"), ("cidr_netmask", "16")]),
+        ("fault() { ip link set far0 down; }", &[ip]),
+        ("fault() { ip addr flush dev eth0; }", &[ip]),
+    ] {
+        agents.compare(false, &format!("{installation}\nfault() {{ :; }}\n{before}"), parameters);
+    }
+}
+
+#[test]
+fn unusual_networks_as_on_debian_12() {
+    if ADDRESS.is_installed() {
+        compare_in_unusual_networks("");
+    }
+}
+
+#[test]
+fn unusual_networks_as_on_debian_13() {
+    if ADDRESS.is_installed()
+        && test_support::has_upstream(&[&format!("{DEBIAN_13}/resource.d/heartbeat/IPaddr2")])
+    {
+        compare_in_unusual_networks(&format!("mount --bind '{DEBIAN_13}' /usr/lib/ocf || exit 99"));
+    }
 }
 
 #[test]

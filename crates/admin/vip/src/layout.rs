@@ -572,6 +572,33 @@ impl Builder<'_> {
         Ok(())
     }
 
+    fn marker(&mut self, name: &str) -> Result<String, Error> {
+        let suffix = format!("follows-{name}");
+        let id = self
+            .reuse(Part::Marker, |one| one.id().ends_with(&suffix))
+            .unwrap_or_else(|| self.new_id(&suffix));
+        self.ensure(self.primitive(Part::Marker, &id, Pairs::default()))?;
+        self.colocate(&id);
+        Ok(id)
+    }
+
+    /// A unit that shares a check gets its own marker, so that it counts even while the rest fails on all nodes.
+    fn follow_unit(&mut self, check: &str) -> Result<(), Error> {
+        let has = |name| Resource::find(self.cib, check).is_some_and(|one| one.parameter(name).is_some());
+        if !(has("unit") && (has("check") || has("command"))) {
+            return Ok(());
+        }
+
+        let resource = self.marker("unit")?;
+        let expression =
+            format!("{check} eq {} and defined {check}{}", Level::Failed.score(), vip::UNIT_SUFFIX);
+        self.tie(
+            format!("{}.unit-failed", self.layout.id),
+            Tie::Rule { resource, score: "-INFINITY".into(), expression },
+        );
+        Ok(())
+    }
+
     fn follow(&mut self, check: &str, is_required: bool) -> Result<(), Error> {
         let owner = self.layout.id;
         let name = check.strip_prefix(&format!("{owner}-")).unwrap_or(check);
@@ -582,12 +609,8 @@ impl Builder<'_> {
             self.sequence(Action::Start, &self.outermost(check), &resource);
             self.required.push(self.outermost(check));
         } else {
-            let suffix = format!("follows-{name}");
-            resource = self
-                .reuse(Part::Marker, |one| one.id().ends_with(&suffix))
-                .unwrap_or_else(|| self.new_id(&suffix));
-            self.ensure(self.primitive(Part::Marker, &resource, Pairs::default()))?;
-            self.colocate(&resource);
+            resource = self.marker(name)?;
+            self.follow_unit(check)?;
         }
 
         for (state, score, expression) in [

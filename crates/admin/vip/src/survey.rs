@@ -9,7 +9,7 @@ use admin::{Env, Error, Paths, procedure};
 use agents::command_line::CommandLine;
 use agents::healthcheck::{Check, DEFAULT_TIMEOUT_MS, own_addresses};
 use agents::installed::Installed;
-use agents::ipaddr2::{contains, other_owner};
+use agents::ipaddr2::{choose, other_owner};
 use agents::systemd::{self, UnitStatus};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -147,12 +147,10 @@ impl Place {
     fn find(address: &Address, links: &[Link], own: &[&rtnl::Address]) -> Result<Place, Problem> {
         let ip = address.ip;
         let named = address.interface.as_ref().map(|name| link_named(links, name)).transpose()?;
-        let candidates = own.iter().filter(|own| named.is_none_or(|link| link.index == own.index));
-        let nearest =
-            candidates.rev().filter(|own| contains(own.ip, own.prefix, ip)).max_by_key(|own| own.prefix);
+        let (link, nearest) =
+            choose(ip, named.map_or(links, std::slice::from_ref), own.iter().copied()).unzip();
 
-        let link =
-            named.or_else(|| links.iter().find(|link| nearest.is_some_and(|own| own.index == link.index)));
+        let link = named.or(link);
         let link_local = matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()).then_some(64);
         let prefix = address.prefix.or(nearest.map(|own| own.prefix)).or(link_local);
         let (link, prefix) = link.zip(prefix).ok_or(Problem::NoNetwork(ip))?;

@@ -14,6 +14,9 @@ const DUMP: i32 = libc::NLM_F_DUMP;
 const INFO_KIND: u16 = 1;
 const INFO_DATA: u16 = 2;
 const VETH_PEER: u16 = 1;
+const IFA_RT_PRIORITY: u16 = 9;
+/// Asks for the entry of the routing table, instead of a route to the single address.
+const RTM_F_FIB_MATCH: u32 = 0x2000;
 const BRIDGE_PORT_STATE: u16 = 1;
 const PORT_DISABLED: u8 = 0;
 const PORT_FORWARDING: u8 = 3;
@@ -40,6 +43,11 @@ impl Link {
         self.is_up() && self.flags & libc::IFF_RUNNING as u32 != 0
     }
 
+    /// Whether neighbours resolve its addresses, unlike those of a loopback, dummy or tunnel interface.
+    pub fn has_neighbours(&self) -> bool {
+        self.flags & (libc::IFF_LOOPBACK | libc::IFF_NOARP) as u32 == 0
+    }
+
     pub fn is_loopback(&self) -> bool {
         self.flags & libc::IFF_LOOPBACK as u32 != 0
     }
@@ -57,6 +65,8 @@ pub struct Address {
     pub label: String,
     /// IFA_F_* bits.
     pub flags: u32,
+    /// The metric of the route to its network.
+    pub metric: u32,
 }
 
 /// How to add an address.
@@ -243,7 +253,23 @@ impl Rtnl {
         self.0.request(message).map(drop)
     }
 
-    /// Unicast routes of the main table.
+    /// The route that packets to this address take; `None` if it is a local or a broadcast address, and an error if it is
+    /// unreachable.
+    pub fn route_to(&mut self, ip: IpAddr, interface: Option<u32>) -> Result<Option<Route>> {
+        let (family, bytes) = family_and_bytes(ip);
+        let mut body = [0; ROUTE_BYTES];
+        body[0] = family;
+        body[1] = if ip.is_ipv4() { 32 } else { 128 };
+        body[8..].copy_from_slice(&RTM_F_FIB_MATCH.to_ne_bytes());
+
+        let message = Message::new(libc::RTM_GETROUTE, 0, &body)
+            .attribute(libc::RTA_DST, &bytes)
+            .attribute(libc::RTA_OIF, &interface.unwrap_or(0).to_ne_bytes());
+        let replies = self.0.request(message)?;
+        Ok(replies.iter().filter_map(parse_route).find(|route| route.kind == libc::RTN_UNICAST))
+    }
+
+    /// Unicast routes of the main table. A router has a million, so daemons use [`Rtnl::route_to`].
     pub fn routes(&mut self) -> Result<Vec<Route>> {
         let replies = self.0.request(Message::new(libc::RTM_GETROUTE, DUMP, &[0; ROUTE_BYTES]))?;
         let main = u32::from(libc::RT_TABLE_MAIN);
@@ -392,6 +418,7 @@ fn parse_address(reply: &Reply) -> Option<Address> {
             IpAddr::V6(_) => None,
         }),
         label: attributes.clone().find(libc::IFA_LABEL).map(text).unwrap_or_default(),
+        metric: attributes.clone().find(IFA_RT_PRIORITY).and_then(|m| u32_at(m, 0)).unwrap_or(0),
         flags: attributes
             .find(libc::IFA_FLAGS)
             .and_then(|f| u32_at(f, 0))
@@ -551,7 +578,7 @@ mod tests {
             let family = family_and_bytes(local).0;
             let reply = sent(libc::RTM_DELADDR, &address_body(family, prefix, index), &attributes, &extras);
             let flags = flags.unwrap_or(0);
-            let address = Address { index, ip: local, prefix, broadcast, label, flags };
+            let address = Address { index, ip: local, prefix, broadcast, label, flags, metric: 0 };
             prop_assert_eq!(parse_change(&reply), Some(Change::AddressRemoved(address)));
         }
 

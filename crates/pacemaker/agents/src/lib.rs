@@ -70,10 +70,11 @@ pub struct Agent {
 }
 
 impl Agent {
-    /// Whether this agent runs the action instead of the packaged one. Packaged agents validate their parameters even for
-    /// a stop, and a failed stop gets the node fenced, so a resource that is not running is always stopped here.
-    pub fn handles(&self, action: &Task, parameters: &Parameters) -> bool {
-        (self.foreign)(parameters).is_none() || *action == Task::Stop && (self.is_stopped)(parameters)
+    /// Whether this agent may run a resource instead of the packaged one. Only a shell script can write a trace.
+    pub fn handles(&self, parameters: &Parameters) -> bool {
+        (self.foreign)(parameters).is_none()
+            && !parameters.is_true("trace_ra", false)
+            && (self.name != ipaddr2::AGENT.name || ipaddr2::replaces_packaged(parameters))
     }
 }
 

@@ -139,9 +139,8 @@ fn stop(id: &str) -> io::Result<()> {
         role.run_command(&parameters, None, || began.elapsed() < STOP_WAIT);
     };
     if was_master {
-        let holds = |state: Interfaces| {
-            addresses(&parameters).iter().any(|ip| state.with_address(*ip).next().is_some())
-        };
+        let addresses = network_watcher::configured_addresses(id).unwrap_or_else(|| addresses(&parameters));
+        let holds = |state: Interfaces| addresses.iter().any(|ip| state.with_address(*ip).next().is_some());
         if Interfaces::read().is_ok_and(holds) {
             // Only this resource stops, and the node continues to serve.
             return Ok(());

@@ -14,6 +14,8 @@ use crate::{nodes, status};
 
 /// The meta attribute with the id of the virtual IP for which a primitive was created.
 pub const OWNER: &str = "relevo-vip";
+/// The parameter by which the daemon tells the agent that an address is one of `relevo vip`.
+pub const OWNED_PARAMETER: &str = "CRM_meta_relevo_vip";
 /// The ids of the constraints that `relevo vip` maintains begin with this.
 pub const CONSTRAINT_PREFIX: &str = "relevo-";
 /// The meta attribute of a required check that tests for a role, such as primary, and so normally fails on the other nodes.
@@ -113,6 +115,13 @@ pub fn warning_attribute(check: &str) -> String {
 pub fn conflict_attribute(check: &str) -> String {
     format!("{check}-conflict")
 }
+
+/// A node attribute with this suffix is set while the unit of a check is dead, whatever else the check finds.
+pub const UNIT_SUFFIX: &str = "-unit";
+/// Its value if systemd reports a failure.
+pub const UNIT_FAILED: &str = "failed";
+/// Its value if the unit has been inactive for as long as the check takes to fail.
+pub const UNIT_INACTIVE: &str = "inactive";
 
 /// What a check has published on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

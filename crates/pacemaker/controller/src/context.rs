@@ -6,6 +6,7 @@ use cib_model::ClusterOptions;
 use xml::Document;
 
 use crate::evidence::Account;
+use crate::isolation::Tenures;
 use crate::leadership::Age;
 use crate::membership::{Peers, Quorum};
 use crate::output::Outbox;
@@ -18,6 +19,7 @@ pub(crate) struct Context {
     pub peers: Peers,
     pub account: Account,
     pub quorum: Quorum,
+    pub tenures: Tenures,
     pub timers: Timers,
     pub out: Outbox,
 }
@@ -30,6 +32,7 @@ impl Context {
             peers,
             account: Account::default(),
             quorum: Quorum::default(),
+            tenures: Tenures::default(),
             timers: Timers::default(),
             out: Outbox::default(),
         }

@@ -31,6 +31,7 @@ mod transition;
 pub use context::{Config, Env};
 pub use controller::Controller;
 pub use fencing::{FenceOrder, Fencing};
+pub use isolation::Tenures;
 pub use join::{LocalState, TOLD_AT_JOINING, can_read};
 pub use leadership::{Age, Role};
 pub use membership::{Peer, Processes};

@@ -41,6 +41,8 @@ pub enum Output {
     RemoteDown(String),
     /// This node is isolated and exiting, and has given up stopping these resources: they may still be running.
     StillRuns(Vec<String>),
+    /// Announce the addresses among these resources again, because another node has had them too.
+    Announce(Vec<String>),
     /// Reset this host immediately, as required by `no-quorum-policy`.
     SelfFence,
     /// The daemon may exit.

@@ -16,7 +16,7 @@ use crate::output::{Level, Output};
 use crate::refresh::{Refreshes, has_action_in_flight};
 use crate::shared::{Shared, env};
 use crate::start_params::Source;
-use crate::{history, orphans, start_params};
+use crate::{history, orphans, start_params, virtual_ips};
 
 /// A monitor whose first run may start later than this, in ms, is confirmed without waiting for it.
 const POSTPONED_MS: u64 = 300_000;
@@ -90,6 +90,7 @@ impl Operations {
             None => &shared.local,
         };
         resources.started.apply(&shared.cib, &mut operation);
+        virtual_ips::mark_owned(&shared.cib, &mut operation);
         match self.metadata_cache.admit(operation) {
             Admission::Run(operation) => self.execute(shared, operation),
             Admission::Stat(agent) => shared.outbox.push(Output::StatAgent(agent)),
@@ -110,6 +111,7 @@ impl Operations {
             && shared.config.agents.is_some_and(|agents| (agents.is_instant)(&operation));
         if matches!(operation.task, Task::Start | Task::MigrateFrom) {
             start_params::remember_start(shared, &operation, Source::Start);
+            virtual_ips::note_start(shared, &operation);
         }
         if starts_unmonitored_unit(&shared.cib, &operation) {
             operation.parameters.push((executor::UNMONITORED_PARAMETER.into(), "true".into()));
@@ -315,7 +317,7 @@ impl Operations {
     pub fn store_result(&mut self, shared: &mut Shared, report: &Report, record: Record) {
         let is_local = report.operation.remote_node.is_none();
         if is_local && record.status == OpStatus::Done {
-            shared.virtual_ips.note(&report.operation, record.rc);
+            virtual_ips::note_result(shared, &report.operation, record.rc);
         }
         if report.finish.is_some() && !report.cancelled {
             let rc = (record.status == OpStatus::Done).then_some(OcfExit(record.rc).effective());

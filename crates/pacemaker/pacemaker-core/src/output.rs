@@ -1,6 +1,7 @@
 //! The actions that the core asks of its driver, and the types used in its inputs.
 
 use std::collections::VecDeque;
+use std::net::IpAddr;
 
 use base::NodeId;
 use controller::alerts::{Alert, Event};
@@ -92,6 +93,8 @@ pub enum Output {
     Kill {
         call_id: i32,
     },
+    /// Announce these virtual IPs again, because another node has had them too.
+    Announce(Vec<IpAddr>),
     /// Stat an agent's file; answer with [`Input::AgentFile`](crate::Input::AgentFile).
     StatAgent(Agent),
     /// Save a resource's start parameters for the next daemon on this node, or (`None`) discard them.

@@ -329,7 +329,7 @@ fn restore_resource(shared: &mut Shared, mut saved: SavedResource) {
         let Some(last) = result_of(history, recurrence.call_id) else { continue };
         let rc = Record::new(last).exit().map_or(0, |exit| exit.0);
         let status = FinishStatus::of(status_of(last).unwrap_or(OpStatus::Error));
-        shared.virtual_ips.note(&recurrence.operation, rc);
+        crate::virtual_ips::note_result(shared, &recurrence.operation, rc);
         shared.executor.restore(recurrence, (status, rc), number(last, "last-rc-change").unwrap_or(0));
     }
     shared.local.history.keep(saved.history);

@@ -51,6 +51,7 @@ impl Shared {
     pub fn set_time(&mut self, now: Now) {
         self.now = now;
         self.outbox.set_time(now);
+        self.controller.tenures().note_input(now.ms);
     }
 
     pub fn alert(&mut self, event: &controller::alerts::Event) {

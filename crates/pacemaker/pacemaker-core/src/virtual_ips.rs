@@ -1,12 +1,16 @@
 //! Watches virtual IPs: when the kernel removes one, its resource's monitor runs immediately instead of at the next
-//! interval. So does the monitor of a service whose health check begins to fail.
+//! interval. So does the monitor of a service that has crashed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use base::Task;
 use cib_model::resource::Resource;
+use cib_model::vip::{OWNED_PARAMETER, OWNER, Part, UNIT_FAILED, UNIT_SUFFIX};
 use executor::Operation;
 use xml::{Document, Element};
+
+use crate::shared::Shared;
 
 /// Which resource holds which address here.
 #[derive(Debug, Default)]
@@ -14,10 +18,7 @@ pub(crate) struct VirtualIps(BTreeMap<IpAddr, String>);
 
 impl VirtualIps {
     /// Records a result: a successful start or monitor claims the address, and a stop releases it.
-    pub fn note(&mut self, operation: &Operation, rc: i32) {
-        if operation.agent.kind != "IPaddr2" {
-            return;
-        }
+    fn note(&mut self, operation: &Operation, rc: i32) {
         let ip = operation.parameters.iter().find(|(name, _)| name == "ip");
         let Some(ip) = ip.and_then(|(_, text)| text.trim().parse::<IpAddr>().ok()) else { return };
         match (operation.task.as_str(), rc) {
@@ -35,6 +36,10 @@ impl VirtualIps {
         self.0.keys()
     }
 
+    pub fn addresses_of(&self, resources: &[String]) -> Vec<IpAddr> {
+        self.0.iter().filter(|(_, resource)| resources.contains(resource)).map(|(ip, _)| *ip).collect()
+    }
+
     /// Resources that hold one of these addresses, or (`None`) any.
     pub fn lost(&self, gone: Option<&BTreeSet<IpAddr>>) -> BTreeSet<String> {
         let held = self.0.iter().filter(|(ip, _)| gone.is_none_or(|gone| gone.contains(ip)));
@@ -42,10 +47,49 @@ impl VirtualIps {
     }
 }
 
-/// If a client's attribute update gives the reason why the check of a unit fails, returns the resources of that unit.
+fn is_local_address(operation: &Operation) -> bool {
+    operation.agent.kind == "IPaddr2" && operation.remote_node.is_none()
+}
+
+/// The built-in agent runs the addresses of `relevo vip` on every host, but an action lacks their meta attributes.
+pub(crate) fn mark_owned(cib: &Document, operation: &mut Operation) {
+    if !is_local_address(operation) {
+        return;
+    }
+
+    let id = &operation.resource;
+    let is_legacy =
+        || Resource::find(cib, &format!("{id}-link")).and_then(Part::by_agent) == Some(Part::Check);
+    if Resource::find(cib, id).is_some_and(|resource| resource.meta(OWNER).is_some()) || is_legacy() {
+        operation.parameters.push((OWNED_PARAMETER.into(), "true".into()));
+    }
+}
+
+/// A start counts from its request, because partitions may merge before it has ended.
+pub(crate) fn note_start(shared: &mut Shared, operation: &Operation) {
+    if is_local_address(operation) {
+        shared.controller.tenures().begin(&operation.resource, shared.now.ms);
+    }
+}
+
+pub(crate) fn note_result(shared: &mut Shared, operation: &Operation, rc: i32) {
+    if !is_local_address(operation) {
+        return;
+    }
+
+    shared.virtual_ips.note(operation, rc);
+    match operation.task {
+        Task::Monitor if rc == 0 => note_start(shared, operation),
+        Task::Monitor | Task::Stop => shared.controller.tenures().end(&operation.resource),
+        _ => {}
+    }
+}
+
+/// If a check reports that systemd considers its unit failed, returns the resources of that unit. A unit that is merely
+/// inactive is left to the recurring monitor, because its administrator may be about to start it again.
 pub(crate) fn failing_services(cib: &Document, update: Element<'_>) -> Vec<String> {
-    let name = update.attr("attr_value").and(update.attr("attr_name"));
-    let check = name.and_then(|name| Resource::find(cib, name.strip_suffix("-reason")?));
+    let name = update.attr("attr_value").filter(|value| *value == UNIT_FAILED).and(update.attr("attr_name"));
+    let check = name.and_then(|name| Resource::find(cib, name.strip_suffix(UNIT_SUFFIX)?));
     let Some(unit) = check.and_then(|check| check.parameter("unit")) else { return Vec::new() };
 
     let mut services = Vec::new();

@@ -7,82 +7,55 @@ use std::path::Path;
 use pacemaker_core::Input;
 use sys::background::Lookup;
 use sys::networkd;
-use sys::rtnl::{Address, Change, Rtnl};
+use sys::rtnl::{Address, Change, Link, Rtnl};
 
 use crate::daemon::Daemon;
 
-/// How long an interface must be free of changes before a vanished address is checked, in ms.
+/// How long after a change of the network its state is compared with the virtual IPs of this node, in ms.
 const SETTLE_MS: u64 = 200;
 
-/// Virtual IPs that have vanished and wait for an early monitor.
+/// Finds the virtual IPs that have vanished and need an early monitor.
 ///
 /// A network restart takes all addresses from an interface for a moment. A start at that moment fails and bans the
 /// resource from the node, so the monitor runs early only when a start can succeed. Otherwise the recurring monitor finds
 /// the failure, as it does upstream.
 #[derive(Debug, Default)]
-pub struct Vanished(BTreeMap<u32, Interface>);
-
-#[derive(Debug, Default)]
-struct Interface {
-    removed: BTreeSet<IpAddr>,
-    /// The link, or an address other than a virtual IP, has changed.
-    is_disturbed: bool,
-    due_ms: Option<u64>,
+pub struct Vanished {
+    /// The addresses that were last seen outside the node's own networks, each with the name of its interface.
+    standalone: BTreeMap<IpAddr, String>,
 }
 
 impl Vanished {
-    fn note(&mut self, now_ms: u64, change: &Change) {
-        let interface = match change {
-            Change::AddressRemoved(address) => {
-                let interface = self.0.entry(address.index).or_default();
-                interface.removed.insert(address.ip);
-                Some(interface)
-            }
-            Change::AddressAdded(address) => self.0.get_mut(&address.index),
-            Change::Link(link) => {
-                let interface = self.0.entry(link.index).or_default();
-                interface.is_disturbed = true;
-                Some(interface)
-            }
-            Change::LinkRemoved(link) => return drop(self.0.remove(&link.index)),
-            Change::Lost => return self.0.clear(),
-        };
-        if let Some(interface) = interface {
-            interface.due_ms = Some(now_ms + SETTLE_MS);
-        }
-    }
-
-    pub fn poll_timeout(&self) -> Option<u64> {
-        self.0.values().filter_map(|interface| interface.due_ms).min()
-    }
-
-    /// The addresses of `held` to check now. `has_network` tells whether an interface is in the network of an address.
-    fn take_due(
+    fn compare(
         &mut self,
-        now_ms: u64,
         held: &BTreeSet<IpAddr>,
-        has_network: impl Fn(u32, IpAddr) -> bool,
+        links: &[Link],
+        addresses: &[Address],
     ) -> BTreeSet<IpAddr> {
-        let mut due = BTreeSet::new();
-        self.0.retain(|index, interface| {
-            if interface.due_ms.take_if(|at| *at <= now_ms).is_none() {
-                return true;
-            }
-            interface.is_disturbed |= !interface.removed.is_subset(held);
-            interface.removed.retain(|ip| held.contains(ip));
-            let is_disturbed = interface.is_disturbed;
-            due.extend(interface.removed.extract_if(.., |ip| !is_disturbed || has_network(*index, *ip)));
-            !interface.removed.is_empty()
-        });
-        due
-    }
-}
+        let own: Vec<&Address> = addresses.iter().filter(|address| !held.contains(&address.ip)).collect();
+        let network = |ip| agents::ipaddr2::choose(ip, links, own.iter().copied()).map(|(link, _)| link);
+        self.standalone.retain(|ip, _| held.contains(ip));
 
-fn has_network(index: u32, ip: IpAddr) -> bool {
-    let Ok(mut kernel) = Rtnl::open() else { return false };
-    let covers = |own: &Address| own.index == index && agents::ipaddr2::contains(own.ip, own.prefix, ip);
-    kernel.links().is_ok_and(|links| links.iter().any(|link| link.index == index && link.is_up()))
-        && kernel.addresses().is_ok_and(|addresses| addresses.iter().any(covers))
+        let mut missing = held.clone();
+        for address in addresses.iter().filter(|address| held.contains(&address.ip)) {
+            // With direct routing, the loopback interface has a permanent copy.
+            let Some(link) = links.iter().find(|link| link.index == address.index && !link.is_loopback())
+            else {
+                continue;
+            };
+            missing.remove(&address.ip);
+            match network(address.ip) {
+                Some(_) => self.standalone.remove(&address.ip),
+                None => self.standalone.insert(address.ip, link.name.clone()),
+            };
+        }
+
+        missing.retain(|ip| {
+            let former = links.iter().find(|link| self.standalone.get(ip) == Some(&link.name));
+            former.or_else(|| network(*ip)).is_some_and(Link::is_up)
+        });
+        missing
+    }
 }
 
 /// Interval between checks of the network manager's settings, in ms. No timer is set for it.
@@ -127,9 +100,7 @@ fn forgetful_file(interface: u32) -> Option<String> {
 }
 
 /// The interfaces that have one of these addresses and are down.
-fn down_interfaces(held: &BTreeSet<IpAddr>) -> Option<String> {
-    let mut kernel = Rtnl::open().ok()?;
-    let (links, addresses) = (kernel.links().ok()?, kernel.addresses().ok()?);
+fn down_interfaces(held: &BTreeSet<IpAddr>, links: Vec<Link>, addresses: &[Address]) -> Option<String> {
     let has_held =
         |index| addresses.iter().any(|address| address.index == index && held.contains(&address.ip));
     let down = links.into_iter().filter(|link| !link.is_running() && has_held(link.index));
@@ -148,23 +119,32 @@ impl Daemon {
                 // which is longer than the short token timeout. If this fails, that retry remains.
                 let _ = Rtnl::open().and_then(|mut kernel| kernel.forget_unresolved(link.index));
             }
-            self.vanished.note(now_ms, &change);
             self.interface_check_ms.get_or_insert(now_ms + SETTLE_MS);
         }
     }
 
+    fn compare_addresses(&mut self) -> sys::Result<()> {
+        let mut kernel = Rtnl::open()?;
+        let links = kernel.links()?;
+        let addresses = kernel.addresses()?;
+        let held = self.pacemaker.virtual_ips().copied().collect();
+
+        let gone = self.vanished.compare(&held, &links, &addresses);
+        if !gone.is_empty() {
+            self.handle_input(Input::AddressesGone(Some(gone)));
+        }
+        self.handle_input(Input::InterfacesDown(down_interfaces(&held, links, &addresses)));
+        Ok(())
+    }
+
     pub(crate) fn check_network(&mut self, now_ms: u64) {
-        if self.vanished.poll_timeout().is_some_and(|at| at <= now_ms) {
-            let held = self.pacemaker.virtual_ips().copied().collect();
-            let gone = self.vanished.take_due(now_ms, &held, has_network);
-            if !gone.is_empty() {
-                self.handle_input(Input::AddressesGone(Some(gone)));
-            }
+        let is_due = self.interface_check_ms.take_if(|at| *at <= now_ms).is_some();
+        let has_failed = is_due && self.compare_addresses().is_err();
+        // A probe finds an address without any change of the network.
+        if has_failed || !self.pacemaker.virtual_ips().eq(&self.network.known) {
+            self.interface_check_ms.get_or_insert(now_ms + SETTLE_MS);
         }
-        if self.interface_check_ms.take_if(|at| *at <= now_ms).is_some() {
-            let down = down_interfaces(&self.pacemaker.virtual_ips().copied().collect());
-            self.handle_input(Input::InterfacesDown(down));
-        }
+
         if let Some(file) = self.network.news(now_ms, self.pacemaker.virtual_ips()) {
             self.handle_input(Input::NetworkForgets(file));
         }
@@ -178,27 +158,34 @@ mod tests {
     const OWN: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 1, 0, 1));
     const VIP: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 1, 0, 100));
 
-    fn address(ip: IpAddr) -> Address {
-        Address { index: 3, ip, prefix: 24, broadcast: None, label: String::new(), flags: 0 }
+    /// Whether the monitor runs when `lan` is up, and has this index and these addresses.
+    fn is_due(vanished: &mut Vanished, index: u32, present: &[IpAddr]) -> bool {
+        let link = Link { index, name: "lan".into(), flags: 1, mac: Vec::new(), mtu: 0 };
+        let address = |&ip| Address {
+            index,
+            ip,
+            prefix: 24,
+            broadcast: None,
+            label: String::new(),
+            flags: 0,
+            metric: 0,
+        };
+        vanished.compare(&[VIP].into(), &[link], &Vec::from_iter(present.iter().map(address))).contains(&VIP)
     }
 
     #[test]
-    fn an_address_that_is_deleted_alone_is_checked_soon() {
-        let (mut vanished, held) = (Vanished::default(), BTreeSet::from([VIP]));
-        vanished.note(0, &Change::AddressRemoved(address(VIP)));
-        assert!(vanished.take_due(SETTLE_MS - 1, &held, |_, _| false).is_empty());
-        assert_eq!(vanished.take_due(SETTLE_MS, &held, |_, _| false), held);
-        assert!(vanished.0.is_empty());
+    fn an_address_outside_the_own_networks_needs_only_its_interface() {
+        let mut vanished = Vanished::default();
+        assert!(!is_due(&mut vanished, 3, &[VIP]));
+        assert!(vanished.compare(&[VIP].into(), &[], &[]).is_empty());
+        assert!(is_due(&mut vanished, 4, &[]));
     }
 
     #[test]
-    fn during_a_network_restart_the_check_waits_for_the_network() {
-        let (mut vanished, held) = (Vanished::default(), BTreeSet::from([VIP]));
-        vanished.note(0, &Change::AddressRemoved(address(VIP)));
-        vanished.note(1, &Change::AddressRemoved(address(OWN)));
-        assert!(vanished.take_due(500, &held, |_, _| false).is_empty());
-        assert_eq!(vanished.poll_timeout(), None);
-        vanished.note(1_000, &Change::AddressAdded(address(OWN)));
-        assert_eq!(vanished.take_due(1_000 + SETTLE_MS, &held, |_, _| true), held);
+    fn a_recreated_interface_is_checked_once_it_has_its_network() {
+        let mut vanished = Vanished::default();
+        assert!(!is_due(&mut vanished, 3, &[OWN, VIP]));
+        assert!(!is_due(&mut vanished, 4, &[]));
+        assert!(is_due(&mut vanished, 4, &[OWN]));
     }
 }

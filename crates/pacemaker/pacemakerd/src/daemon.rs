@@ -384,7 +384,6 @@ impl Daemon {
             self.alerts.poll_timeout(),
             self.interface_check_ms,
             self.short_timeouts.poll_timeout(),
-            self.vanished.poll_timeout(),
             self.orphan.as_ref().and_then(crate::reconnect::Reconnect::poll_timeout),
         ];
         let wait = next.into_iter().flatten().min().map(|at| Duration::from_millis(at.saturating_sub(now)));

@@ -24,6 +24,7 @@ impl Daemon {
             Output::Send { group, to, text } => self.send(group, to.as_deref(), text),
             Output::Run { call_id, operation } => self.run_agent(call_id, operation),
             Output::Kill { call_id } => self.runner.kill(call_id),
+            Output::Announce(addresses) => agents::ipaddr2::reclaim(&addresses),
             Output::StatAgent(agent) => {
                 let stamp = stamp(&agent);
                 self.handle_input(Input::AgentFile { agent, stamp });

@@ -3,6 +3,7 @@
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
+use agents::ipaddr2::Packaged;
 use jiff::Timestamp;
 use jiff::tz::{Offset, TimeZone};
 use pacemaker_core::Now;
@@ -44,8 +45,23 @@ fn text_of(bytes: &[u8]) -> Result<&str, String> {
     })
 }
 
+/// Which operations needed a process depends on the IPaddr2 of the recorded host, which the recording does not name.
+fn recorded_ipaddr2(text: &str) -> Packaged {
+    let is_consistent = |packaged: &Packaged| {
+        packaged.assume();
+        let Ok(mut replay) = Replay::new(text, own_agents()) else { return false };
+        let mut steps = std::iter::from_fn(|| replay.step().ok()?);
+        !steps.any(|step| matches!(step, Step::End(Ending::Differs(_))))
+    };
+    [Packaged::Debian12, Packaged::Debian13, Packaged::Other]
+        .into_iter()
+        .find(is_consistent)
+        .unwrap_or(Packaged::Debian12)
+}
+
 /// Prints the replay and returns the exit status.
 fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
+    recorded_ipaddr2(text).assume();
     let mut replay = Replay::new(text, own_agents()).map_err(|problem| problem.to_string())?;
     let _ = writeln!(out, "{}", replay.title());
     let (mut inputs, mut others) = (0, 0);

@@ -483,15 +483,25 @@ pub fn own_agents() -> OwnAgents {
 
 /// An operation that needs no process, because its built-in agent never blocks.
 fn instant(operation: &Operation) -> Option<(&'static agents::Agent, agents::Parameters)> {
-    let Operation { agent, resource, parameters, task: name, .. } = operation;
+    let (agent, parameters) = built_in(operation)?;
+    ((agent.is_instant)(&operation.task, &parameters) && agent.handles(&parameters))
+        .then_some((agent, parameters))
+}
+
+/// The built-in agent with the name of an operation's agent, and its parameters.
+fn built_in(operation: &Operation) -> Option<(&'static agents::Agent, agents::Parameters)> {
+    let Operation { agent, resource, parameters, task, .. } = operation;
     // The choice of the agent that supplies metadata must not depend on parameters, and `meta-data` has none.
-    if *name == Task::MetaData {
-        return None;
-    }
-    let found = own_agent(agent)?;
+    let found = own_agent(agent).filter(|_| *task != Task::MetaData)?;
     let provider = agent.provider.as_deref().unwrap_or("heartbeat");
-    let parameters = agents::Parameters::new(resource, parameters.iter().cloned()).of_provider(provider);
-    ((found.is_instant)(name, &parameters) && found.handles(name, &parameters)).then_some((found, parameters))
+    Some((found, agents::Parameters::new(resource, parameters.iter().cloned()).of_provider(provider)))
+}
+
+/// Packaged agents validate their parameters even for a stop, and its failure would get the node fenced.
+fn has_nothing_to_stop(operation: &Operation) -> bool {
+    operation.task == Task::Stop
+        && !prefers_packaged()
+        && built_in(operation).is_some_and(|(agent, parameters)| (agent.is_stopped)(&parameters))
 }
 
 fn not_started(program: &Path, error: &std::io::Error) -> Finish {
@@ -516,6 +526,10 @@ fn finish(operation: &Operation, exit: &AgentExit, is_init_script: bool) -> Fini
             return Finish::new(FinishStatus::Error, 1, reason);
         }
     };
+    if rc != 0 && has_nothing_to_stop(operation) {
+        return Finish::new(FinishStatus::Done, 0, String::new());
+    }
+
     let is_status = matches!(operation.task, Task::Monitor | Task::Status);
     let rc = if is_init_script { lsb_result(is_status, rc) } else { ocf_result(rc) };
     let mut finish = Finish::new(FinishStatus::Done, rc, exit_reason(&exit.errors));

@@ -6,12 +6,13 @@
 use std::path::Path;
 
 use agents::catalog::Resolved;
+use agents::installed::{Installed, prefers_packaged};
 use base::Task;
 use executor::{Finish, FinishStatus, Operation};
 use sys::child::Spawn;
 
 use crate::command::{command, resolve};
-use crate::secrets;
+use crate::{built_in, secrets};
 
 pub(crate) struct Prepared {
     /// With the values of its secrets.
@@ -32,7 +33,15 @@ pub(crate) fn prepare(
         return Err(Finish::new(FinishStatus::Error, 2, reason.to_string()));
     }
 
-    let agent = resolve(&operation.agent);
+    let agent = match built_in(&operation) {
+        // A start that waits for duplicate address detection needs a process, but not another agent than the stop.
+        Some((own, parameters))
+            if own.name == agents::ipaddr2::AGENT.name && !prefers_packaged() && own.handles(&parameters) =>
+        {
+            Ok(Resolved::Ocf(Installed::Own(own)))
+        }
+        _ => resolve(&operation.agent),
+    };
     let is_init_script = matches!(agent, Ok(Resolved::InitScript(_)));
     let spawn = agent.and_then(|agent| command(&agent, &operation, surroundings));
     Ok(Prepared { operation, spawn, is_init_script })

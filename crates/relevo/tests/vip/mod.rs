@@ -140,6 +140,7 @@ fn one_command_makes_a_pair_that_follows_its_service() {
     assert!(!has(&c, "nodo2", IP) && !c.ok("nodo2", "cibadmin -Q -o configuration").contains("vip"));
     assert!(!c.ok("nodo2", "pcs status").contains("wait_for_all"));
     assert!(c.ok("nodo2", "pcs property set stonith-enabled=true && pcs status").contains("wait_for_all: 0"));
+    assert!(c.ok("nodo2", "pcs status").contains("dc-deadtime=2s"));
 }
 
 #[test]
@@ -167,9 +168,19 @@ fn a_failed_step_is_undone_and_a_dead_service_fails_each_kind_of_check() {
         }
     }
 
+    // The unit counts even while the other part of its check fails everywhere.
+    c.ok("nodo1", &format!("{add} --check 'test ! -e /run/stale' --interval 250ms"));
+    on_both(&c, "touch /run/stale");
+    await_listed(&c, "exit status 1", 2);
+    let [holder, other] = if has(&c, "nodo1", "172.31.0.100") { NODES } else { ["nodo2", "nodo1"] };
+    c.ok(holder, "systemctl stop nginx");
+    await_on(&c, "172.31.0.100", other);
+
+    c.ok("nodo1", "pcs cluster config update totem consensus=300 && crm_attribute -G -n dc-deadtime");
     on_both(&c, "grep 'wait_for_all: 0' /etc/corosync/corosync.conf");
     c.ok("nodo1", "pcs stonith create power fence_lab --wait && relevo protect --yes");
-    on_both(&c, "! grep wait_for_all /etc/corosync/corosync.conf");
+    on_both(&c, "! grep -e wait_for_all -e consensus /etc/corosync/corosync.conf");
+    c.ok("nodo1", "grep 'token: 10000' /etc/corosync/corosync.conf && ! crm_attribute -G -n dc-deadtime");
 }
 
 #[test]

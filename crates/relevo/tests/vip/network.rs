@@ -1,6 +1,6 @@
 //! The network watcher: faults that all nodes share, second holders, routes, and its own failure.
 
-use super::{NODES, PATIENT, UPLINK, await_listed, await_on, calls, has, on_both};
+use super::{NEW_CLUSTER, NODES, PATIENT, UPLINK, await_listed, await_on, calls, has, on_both, web_hosts};
 use crate::common::{Cluster, cluster_over};
 
 const IP: &str = "172.31.0.101";
@@ -98,4 +98,55 @@ fn one_watcher_restores_routes_and_reports_second_holders() {
 
     c.ok("nodo1", "relevo vip remove vip && relevo vip remove far");
     on_both(&c, &format!("! {WATCHERS}"));
+}
+
+#[test]
+fn a_live_holder_keeps_its_address_after_a_split_and_when_its_peer_starts_alone() {
+    let Some(c) = web_hosts("vip-alone") else { return };
+    let plan = c
+        .ok("nodo1", &format!("relevo vip add {IP} {NEW_CLUSTER} --notify-master 'touch /run/master' --yes"));
+    assert!(plan.contains("2.8 s"), "{plan}");
+
+    c.until("nodo2 is the master", |c| c.run("nodo2", "relevo vip move vip nodo2 && rm /run/master").0 == 0);
+    c.lab.loss("nodo1", 100.0).unwrap();
+    c.until("nodo1 takes the address too", |c| has(c, "nodo1", IP));
+    c.lab.loss("nodo1", 0.0).unwrap();
+    await_on(&c, IP, "nodo2");
+    c.until("nodo2 claims its role again", |c| c.run("nodo2", "test -e /run/master").0 == 0);
+
+    // The edit leaves the old address in the parameters of the link check.
+    c.ok("nodo1", "pcs resource update vip ip=172.31.0.102 --wait && pcs cluster stop --all");
+    c.ok("nodo2", "ip addr add 172.31.0.102/16 dev eth0");
+    c.ok("nodo1", "pcs cluster start");
+    await_listed(&c, "serves 172.31.0.102", 1);
+    assert!(!has(&c, "nodo1", "172.31.0.102"));
+
+    // A router that answers for every address is no holder.
+    c.ok("nodo2", "ip route add local 172.31.0.64/26 dev lo && ip addr del 172.31.0.102/16 dev eth0");
+    await_on(&c, "172.31.0.102", "nodo1");
+}
+
+#[test]
+fn a_modified_agent_runs_all_addresses_but_those_of_relevo_vip() {
+    const AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2";
+    if !test_support::has_upstream(&[AGENT]) {
+        return;
+    }
+    let Some(c) = cluster_over("vip-modified", 2, PATIENT) else { return };
+    let before = calls(&c, "CLUSTER_IP");
+    let edit = "1a echo $OCF_RESOURCE_INSTANCE >>/run/used";
+    on_both(
+        &c,
+        &format!(
+            "sed '{edit}' {AGENT} >/root/agent && chmod +x /root/agent && mount --bind /root/agent {AGENT}"
+        ),
+    );
+
+    c.ok("nodo1", "pcs resource update CLUSTER_IP op monitor interval=1s");
+    c.until("the script monitors", |c| {
+        NODES.iter().any(|node| c.run(node, "grep CLUSTER_IP /run/used").0 == 0)
+    });
+    c.ok("nodo1", &format!("relevo vip add {IP} --yes"));
+    on_both(&c, "! grep -x vip /run/used");
+    assert_eq!(calls(&c, "CLUSTER_IP"), before, "the change of the agent restarts nothing");
 }

@@ -112,7 +112,7 @@ impl Library {
         let parameters = parameters(name, resource, options);
         let ours = ours
             .filter(|agent| !installed::prefers_packaged() && (agent.is_instant)(&Task::Start, &parameters));
-        ours.is_some_and(|agent| own(agent, &parameters) == Verdict::PASSED)
+        ours.is_some_and(|agent| agent.handles(&parameters) && own(agent, &parameters) == Verdict::PASSED)
     }
 }
 

@@ -8,20 +8,22 @@ use sys::rtnl::{Address, Change, Link, Rtnl};
 
 use super::process;
 use crate::Parameters;
-use crate::ipaddr2::{announce_once, contains};
+use crate::ipaddr2::{announce_once, choose};
 
 /// The pause between announcements doubles from the first value to the second. A switch may drop frames for seconds after
 /// a port comes up, and a router keeps a wrong entry for hours.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
-/// The parameters of the same names.
+/// The parameters of the same names, until [`Network::follow`] replaces the addresses.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Network {
     interfaces: Vec<String>,
     configured: Vec<String>,
     networks: Vec<IpAddr>,
     pub announced: Vec<IpAddr>,
+    /// The interfaces that the address resources name.
+    named: BTreeMap<IpAddr, String>,
 }
 
 /// The addresses that this node has whether or not it holds a virtual IP, apart from automatic link-local ones.
@@ -58,9 +60,16 @@ impl Interfaces {
 
     /// The best interface on which the node has an address of its own in the network of this one.
     fn in_network_of(&self, ip: IpAddr) -> Option<&Link> {
-        let is_inside =
-            |index| self.own.iter().any(|own| own.index == index && contains(own.ip, own.prefix, ip));
-        self.links.iter().filter(|link| is_inside(link.index)).max_by_key(|link| link.is_running())
+        self.place(ip, None).map(|(link, _)| link)
+    }
+
+    /// The interface on which an address would start, and the node's own address in its network.
+    pub fn place(&self, ip: IpAddr, interface: Option<&str>) -> Option<(&Link, Option<IpAddr>)> {
+        let Some(name) = interface else {
+            return choose(ip, &self.links, &self.own).map(|(link, own)| (link, Some(own.ip)));
+        };
+        let link = self.named(name)?;
+        Some((link, choose(ip, std::slice::from_ref(link), &self.own).map(|(_, own)| own.ip)))
     }
 }
 
@@ -91,8 +100,26 @@ impl Network {
             configured: words("configured").map(str::to_string).collect(),
             networks: addresses("network")?,
             announced: addresses("announce")?,
+            named: BTreeMap::new(),
         };
         Ok((network != Network::default()).then_some(network))
+    }
+
+    /// Takes the addresses, each with its `nic`, from their resources, where they may have been edited. The parameters
+    /// apply only until those resources exist, and on nodes of earlier releases.
+    pub fn follow(&mut self, wanted: &BTreeMap<IpAddr, Option<String>>) {
+        // A check of the legacy layout knows no addresses.
+        if self.announced.is_empty() || wanted.is_empty() {
+            return;
+        }
+
+        let needs_network = |ip: &IpAddr, interface: &Option<String>| {
+            self.networks.contains(ip) || interface.is_none() && !self.announced.contains(ip)
+        };
+        self.networks =
+            wanted.iter().filter(|(ip, name)| needs_network(ip, name)).map(|(ip, _)| *ip).collect();
+        self.announced = wanted.keys().copied().collect();
+        self.named = wanted.iter().filter_map(|(ip, name)| Some((*ip, name.clone()?))).collect();
     }
 
     pub fn verify(&self, state: &Interfaces) -> Result<(), Fault> {
@@ -122,7 +149,11 @@ impl Network {
             }
         }
 
-        let mut links = self.networks.iter().filter_map(|ip| state.in_network_of(*ip));
+        // A spare port in the same network is of no use to an address that is on the failed one.
+        let mut links = self.networks.iter().filter_map(|ip| {
+            let holding = state.with_address(*ip).find(|link| link.has_neighbours());
+            holding.or_else(|| Some(state.place(*ip, self.named.get(ip).map(String::as_str))?.0))
+        });
         links.find(|link| !link.is_running()).map(|link| format!("{} is down", link.name))
     }
 
@@ -165,8 +196,13 @@ impl Announcer {
         }
     }
 
-    /// Sends what is due, and returns when to call again.
-    pub fn announce(&mut self, state: &Interfaces, wanted: &[IpAddr]) -> Option<Instant> {
+    /// Sends what is due, and returns when to call again. For `yielding`, see [`announce_once`].
+    pub fn announce(
+        &mut self,
+        state: &Interfaces,
+        wanted: &[IpAddr],
+        yielding: &[IpAddr],
+    ) -> Option<Instant> {
         let now = Instant::now();
         let held = state.addresses.iter().filter(|address| wanted.contains(&address.ip));
         let mut previous = std::mem::take(&mut self.0);
@@ -176,7 +212,7 @@ impl Announcer {
 
         if self.0.values().any(|schedule| schedule.due <= now) {
             for link in &state.links {
-                announce_once(link, &self.take_due(link, now));
+                announce_once(link, &self.take_due(link, now), yielding);
             }
         }
         self.0.values().map(|schedule| schedule.due).filter(|due| *due > now).min()

@@ -2,11 +2,13 @@
 
 use std::time::SystemTime;
 
-use cib_model::vip::{Level, conflict_attribute, reason_attribute, since_attribute, warning_attribute};
+use cib_model::vip::{
+    Level, UNIT_SUFFIX, conflict_attribute, reason_attribute, since_attribute, warning_attribute,
+};
 use pacemaker_client::{Attributes, Error, Place, Update};
 
 /// The attributes of one check.
-const ATTRIBUTE_COUNT: usize = 7;
+const ATTRIBUTE_COUNT: usize = 8;
 /// So many fit into one message.
 const MAX_BATCH: usize = 200;
 
@@ -61,6 +63,8 @@ pub(crate) struct Verdict {
     pub warning: Option<String>,
     pub has_conflict: bool,
     pub impairment: Option<u8>,
+    /// See [`UNIT_SUFFIX`].
+    pub dead_unit: Option<&'static str>,
     reason: Option<String>,
     since_ms: Option<u128>,
 }
@@ -82,6 +86,7 @@ impl Verdict {
             (stable_attribute(check), self.is_stable.then(|| "1".into())),
             (since_attribute(check), self.since_ms.map(|ms| ms.to_string())),
             (reason_attribute(check), self.reason.clone()),
+            (format!("{check}{UNIT_SUFFIX}"), self.dead_unit.map(str::to_string)),
             (check.into(), self.level.map(|level| level.score().to_string())),
         ]
     }

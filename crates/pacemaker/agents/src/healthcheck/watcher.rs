@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use cib_model::vip::{UNIT_FAILED, UNIT_INACTIVE};
 use sys::poll::{EventFd, Interest, Poller};
 use sys::rtnl;
 use sys::signal::{SIGTERM, SignalFd};
@@ -14,7 +15,7 @@ use super::tracker::{IDLE_PAUSE, Publisher, Tracker};
 use super::{Check, Config};
 use crate::network_watcher;
 use crate::script::Script;
-use crate::systemd::UnitWatch;
+use crate::systemd::{State, UnitWatch};
 
 /// How late a heartbeat may be, beyond the interval and the timeout of the check.
 const HEARTBEAT_MARGIN: Duration = Duration::from_secs(8);
@@ -22,18 +23,19 @@ const HEARTBEAT_MARGIN: Duration = Duration::from_secs(8);
 struct Watcher {
     tracker: Tracker,
     unit: Option<Arc<UnitWatch>>,
+    inactive_since: Option<Instant>,
     publisher: Publisher,
 }
 
 impl Watcher {
-    fn attempt(&self) -> Result<(), String> {
+    fn attempt(&self, state: State) -> Result<(), String> {
         let config = &self.tracker.config;
         if let Some(network) = &config.network {
             let interfaces =
                 Interfaces::read().map_err(|error| format!("the network cannot be inspected: {error}"))?;
             network.verify(&interfaces).map_err(|fault| fault.cause)?;
         }
-        if let Some(unit) = self.unit.as_ref().filter(|unit| !unit.is_active()) {
+        if let Some(unit) = self.unit.as_ref().filter(|_| state != State::Running) {
             return Err(format!("{} is not active", unit.name()));
         }
 
@@ -59,8 +61,23 @@ impl Watcher {
 
     fn check(&mut self) {
         let began = Instant::now();
-        let failure = self.attempt().err();
+        let state = self.unit.as_ref().map_or(State::Running, |unit| unit.state());
+        let failure = self.attempt(state).err();
         self.tracker.count(failure, began);
+        self.judge_unit(state, began);
+    }
+
+    /// A unit is briefly inactive during each restart.
+    fn judge_unit(&mut self, state: State, now: Instant) {
+        let Tracker { config, verdict, .. } = &mut self.tracker;
+        if state == State::Running {
+            self.inactive_since = None;
+            verdict.dead_unit = None;
+        } else if state == State::Failed {
+            verdict.dead_unit = Some(UNIT_FAILED);
+        } else if now - *self.inactive_since.get_or_insert(now) >= config.interval * (config.fall - 1) {
+            verdict.dead_unit = Some(UNIT_INACTIVE);
+        }
     }
 
     fn publish(&mut self) {
@@ -92,6 +109,7 @@ pub(super) fn run(config: Config) -> io::Result<()> {
 
     let mut watcher = Watcher {
         unit: config.unit.as_ref().map(|name| UnitWatch::start(name, unit_changed.clone())),
+        inactive_since: None,
         tracker: Tracker::new(config),
         publisher: Publisher::new(),
     };
@@ -105,7 +123,8 @@ pub(super) fn run(config: Config) -> io::Result<()> {
         if !announced.is_empty()
             && let Ok(interfaces) = Interfaces::read()
         {
-            wake_at = announcer.announce(&interfaces, &announced).map_or(wake_at, |due| due.min(wake_at));
+            wake_at =
+                announcer.announce(&interfaces, &announced, &[]).map_or(wake_at, |due| due.min(wake_at));
         }
 
         let mut events = Vec::new();

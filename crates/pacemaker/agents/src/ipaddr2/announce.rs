@@ -8,27 +8,46 @@ use base::OcfExit;
 use sys::packet::{ETHERTYPE_ARP, ETHERTYPE_IPV6, FrameSocket};
 use sys::rtnl::{Link, Rtnl};
 
-use super::config::Config;
-use super::{place, served};
-use crate::Outcome;
+use super::config::{Config, DEFAULT_ARP_COUNT, DEFAULT_ARP_INTERVAL_MS};
+use super::{conflict, place, served};
+use crate::healthcheck::network::Interfaces;
+use crate::{Outcome, network_watcher};
 
 pub(super) const BROADCAST: [u8; 6] = [0xff; 6];
 const MAC_BYTES: usize = 6;
+/// How long an announcement waits for the answer of an earlier holder.
+const CLAIM_WAIT: Duration = Duration::from_millis(10);
 
 /// Sends `count` announcements, one per `interval`. The first is sent immediately and the rest from a background thread, so
 /// that the caller can report the address as up without waiting.
-pub fn announce_in_background(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
+///
+/// With `yields`, the repetitions are omitted while [another host claims the address](Sender::claimed).
+pub(super) fn announce_in_background(link: &Link, ip: IpAddr, count: u32, interval: Duration, yields: bool) {
     let Some(sender) = Sender::open(link, ip.is_ipv4()).filter(|_| count > 0) else { return };
     sender.send(ip);
     // Closing a packet socket blocks for many milliseconds, so the thread does that too. On a host without free
     // processes, the first announcement has to suffice.
-    let _ = std::thread::Builder::new().spawn(move || sender.repeat(ip, count - 1, interval));
+    let _ = std::thread::Builder::new().spawn(move || sender.repeat(ip, count - 1, interval, yields));
 }
 
-pub(crate) fn announce_once(link: &Link, addresses: &[IpAddr]) {
+/// Wins back the neighbours after another node has had these addresses too.
+pub fn reclaim(addresses: &[IpAddr]) {
+    let Ok(interfaces) = Interfaces::read() else { return };
+    let interval = Duration::from_millis(DEFAULT_ARP_INTERVAL_MS);
+    for &ip in addresses {
+        for link in interfaces.with_address(ip) {
+            announce_in_background(link, ip, DEFAULT_ARP_COUNT as u32, interval, false);
+        }
+    }
+    network_watcher::report_contested(addresses);
+}
+
+/// Those of `yielding` are omitted while [another host claims them](Sender::claimed).
+pub(crate) fn announce_once(link: &Link, addresses: &[IpAddr], yielding: &[IpAddr]) {
     for family in addresses.chunk_by(|one, next| one.is_ipv4() == next.is_ipv4()) {
         let Some(sender) = Sender::open(link, family[0].is_ipv4()) else { continue };
-        for ip in family {
+        let claimed = sender.claimed(family.iter().copied().filter(|ip| yielding.contains(ip)));
+        for ip in family.iter().filter(|ip| !claimed.contains(ip)) {
             sender.send(*ip);
         }
     }
@@ -57,9 +76,26 @@ impl Sender {
         }
     }
 
-    fn repeat(&self, ip: IpAddr, count: u32, interval: Duration) {
+    /// After a brief split, the network returns before the cluster has removed the later copy of an address. Announcing that
+    /// copy would reset the connections of the earlier holder.
+    ///
+    /// IPv6 is not probed, because the answer goes to all neighbours and would direct them to a holder that hangs.
+    fn claimed(&self, addresses: impl IntoIterator<Item = IpAddr>) -> Vec<IpAddr> {
+        let asked: Vec<IpAddr> = addresses.into_iter().filter(IpAddr::is_ipv4).collect();
+        if asked.is_empty() {
+            return asked;
+        }
+        // If the probe fails, announcing is the safe choice.
+        let claims = conflict::ask(&self.socket, self.mac, &asked, CLAIM_WAIT).unwrap_or_default();
+        claims.into_iter().map(|(ip, _)| ip).collect()
+    }
+
+    fn repeat(&self, ip: IpAddr, count: u32, interval: Duration, yields: bool) {
         for _ in 0..count {
             std::thread::sleep(interval);
+            if yields && !self.claimed([ip]).is_empty() {
+                continue;
+            }
             // The address may have moved to another node, in which case announcing it here would misdirect traffic.
             if !is_here(&self.link, ip) {
                 return;
@@ -165,7 +201,7 @@ pub(super) fn rest(kernel: &mut Rtnl, config: &Config) -> Outcome {
             if let Some(sender) = Sender::open(&place.link, config.ip.is_ipv4()).filter(|_| config.count > 0)
             {
                 sender.send(config.ip);
-                sender.repeat(config.ip, config.count - 1, config.interval);
+                sender.repeat(config.ip, config.count - 1, config.interval, config.is_watched);
             }
         }
         Ok(None) => return Outcome::of(OcfExit::NOT_RUNNING),
@@ -202,7 +238,7 @@ mod tests {
             let ip: IpAddr = "172.31.0.100".parse().unwrap();
             kernel.add_address(far.index, ip, 16, &sys::rtnl::AddressOptions::default()).unwrap();
             let interval = Duration::from_millis(60);
-            announce_in_background(&far, ip, 10, interval);
+            announce_in_background(&far, ip, 10, interval, false);
             std::thread::sleep(interval * 2);
             assert!(count() >= 4);
             kernel.delete_address(far.index, ip, 16).unwrap();

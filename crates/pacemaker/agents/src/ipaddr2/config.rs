@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::Parameters;
 
-const DEFAULT_ARP_COUNT: u64 = 5;
-const DEFAULT_ARP_INTERVAL_MS: u64 = 200;
+pub(super) const DEFAULT_ARP_COUNT: u64 = 5;
+pub(super) const DEFAULT_ARP_INTERVAL_MS: u64 = 200;
 /// Upper limit on the configured number of announcements.
 const MAX_ARP_COUNT: u64 = 1_000;
 /// The kernel's maximum label length, including the interface name and the colon.
@@ -29,6 +29,8 @@ pub(super) enum Broadcast {
 #[derive(Debug)]
 pub(super) struct Config {
     pub ip: IpAddr,
+    /// It is an address of `relevo vip`, so a link check watches and announces it.
+    pub is_watched: bool,
     pub nic: Option<String>,
     pub prefix: Option<u8>,
     pub label: Option<String>,
@@ -91,14 +93,16 @@ impl Config {
         if nic.is_none() && matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()) {
             return Err(ConfigError::LinkLocal(ip));
         }
+        let is_watched = super::has_owner(parameters) || crate::healthcheck::is_watched(ip);
         let preferred_s = match parameters.text("preferred_lft") {
             // The kernel does not choose a deprecated address as the source of outgoing connections.
-            None if ip.is_ipv6() && crate::healthcheck::is_watched(ip) => Some(0),
+            None if ip.is_ipv6() && is_watched => Some(0),
             None | Some("forever") => None,
             Some(text) => Some(text.parse().map_err(|_| ConfigError::Lifetime(text.into()))?),
         };
         Ok(Config {
             ip,
+            is_watched,
             nic: nic.map(str::to_string),
             prefix: mask.map(|text| prefix(text, ip)).transpose()?,
             label: label.filter(|label| !label.is_empty()).map(str::to_string),

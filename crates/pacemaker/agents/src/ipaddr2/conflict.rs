@@ -10,6 +10,8 @@ use sys::poll::{Interest, wait_one};
 use sys::rtnl::{Address, Link, Rtnl};
 
 use super::announce::{BROADCAST, ethernet, icmpv6};
+use super::echo;
+use super::place::adjacent;
 use crate::healthcheck::own_addresses;
 
 const PROBES: u32 = 3;
@@ -59,21 +61,61 @@ pub fn rivals(addresses: &[IpAddr]) -> sys::Result<BTreeMap<IpAddr, String>> {
     Ok(found)
 }
 
+/// Those of these addresses of one family that a live host serves, each with that host's hardware address. `own` is an
+/// address of this node in their network.
+///
+/// A proxy may answer a probe for a holder that is dead, so the address must answer an echo request too. A router that does
+/// both for every address is recognised by its answers for others.
+pub(crate) fn served_elsewhere(
+    link: &Link,
+    addresses: &[IpAddr],
+    own: Option<IpAddr>,
+) -> std::io::Result<BTreeMap<IpAddr, String>> {
+    /// A peer is unlikely to have all of the addresses that differ from a virtual IP in these bits.
+    const CONTROL_BITS: [u8; 3] = [3, 13, 54];
+
+    let mut claims = answers(link, addresses)?;
+    let Some(&(first, _)) = claims.first() else { return Ok(BTreeMap::new()) };
+
+    let mut others = CONTROL_BITS.map(|bits| adjacent(first, bits)).to_vec();
+    others.retain(|ip| !addresses.contains(ip) && Some(*ip) != own);
+    let controls = answers(link, &Vec::from_iter(others.iter().copied().chain(own)))?;
+    claims.retain(|(_, mac)| {
+        let answers_for = |ip: &IpAddr| controls.contains(&(*ip, mac.clone()));
+        let is_proxy = own.iter().any(answers_for) || others.len() > 1 && others.iter().all(answers_for);
+        !is_proxy
+    });
+
+    let mut served = BTreeMap::from_iter(claims);
+    let alive = echo::responders(link, &Vec::from_iter(served.keys().copied()), PROBE_WAIT)?;
+    served.retain(|ip, _| alive.contains(ip));
+    Ok(served)
+}
+
 /// Probes addresses of one family, and returns those that another host claims, with its hardware address.
 fn answers(link: &Link, addresses: &[IpAddr]) -> sys::Result<BTreeSet<(IpAddr, String)>> {
-    let mut found = BTreeSet::new();
-    let Ok(mac) = <[u8; 6]>::try_from(link.mac.as_slice()) else { return Ok(found) };
-    let Some(first) = addresses.first().filter(|_| !link.is_loopback()) else { return Ok(found) };
+    let Ok(mac) = <[u8; 6]>::try_from(link.mac.as_slice()) else { return Ok(BTreeSet::new()) };
+    let Some(first) = addresses.first().filter(|_| !link.is_loopback()) else { return Ok(BTreeSet::new()) };
 
-    let own = Rtnl::open()?.links()?;
     let socket = FrameSocket::open(link.index, if first.is_ipv4() { ETHERTYPE_ARP } else { ETHERTYPE_IPV6 })?;
+    ask(&socket, mac, addresses, PROBE_WAIT)
+}
+
+pub(super) fn ask(
+    socket: &FrameSocket,
+    mac: [u8; 6],
+    addresses: &[IpAddr],
+    wait: Duration,
+) -> sys::Result<BTreeSet<(IpAddr, String)>> {
+    let mut found = BTreeSet::new();
+    let own = Rtnl::open()?.links()?;
     for ip in addresses {
         socket.send(&probe(mac, *ip))?;
     }
 
-    let deadline = Instant::now() + PROBE_WAIT;
+    let deadline = Instant::now() + wait;
     while let Some(left) = deadline.checked_duration_since(Instant::now()) {
-        wait_one(&socket, Interest::READ, Some(left))?;
+        wait_one(socket, Interest::READ, Some(left))?;
         let mut frame = [0; 128];
         socket.receive(&mut frame)?;
 

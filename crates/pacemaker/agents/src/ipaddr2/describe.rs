@@ -29,7 +29,7 @@ const PARAMETERS: &[Described] = &[
         default: "",
         short: "Network interface",
         long: "The interface to add the address to, for example eth0. By default, it is determined from the \
-            routing table.",
+            node's addresses.",
     },
     Described {
         name: "cidr_netmask",
@@ -38,7 +38,7 @@ const PARAMETERS: &[Described] = &[
         marks: "unique=\"0\"",
         default: "",
         short: "Prefix length or netmask",
-        long: "The prefix length, for example 24. By default, it is determined from the routing table.",
+        long: "The prefix length, for example 24. By default, it is determined from the node's addresses.",
     },
     row(
         "broadcast",

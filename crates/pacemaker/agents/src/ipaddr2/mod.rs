@@ -1,27 +1,33 @@
 //! `IPaddr2`: a virtual IP address, managed with netlink and raw frames instead of a shell.
 //!
 //! [`run`] executes an action. Parameters, their meaning and the exit statuses are those of the packaged agent (`man
-//! ocf_heartbeat_IPaddr2`). Unsupported configurations are delegated to that agent ([`AGENT`]`.foreign`).
+//! ocf_heartbeat_IPaddr2`). [`foreign`] and [`replaces_packaged`] decide which of the two runs a resource.
 
 mod announce;
 mod config;
 mod conflict;
 mod describe;
+mod echo;
+mod packaged;
 mod place;
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-pub use announce::announce_in_background;
+use announce::announce_in_background;
 pub(crate) use announce::announce_once;
+pub use announce::reclaim;
 use base::{OcfExit, Task};
+use cib_model::vip::OWNED_PARAMETER;
 use config::Config;
+pub(crate) use conflict::served_elsewhere;
 pub use conflict::{other_owner, rivals};
-use place::Place;
-pub use place::contains;
+pub use packaged::Packaged;
+use place::{Place, Unplaced};
+pub use place::{choose, contains};
 use sys::rtnl::{Address, AddressOptions, Link, Rtnl};
 
-use crate::healthcheck::{is_partly_working, is_watched};
+use crate::healthcheck::is_partly_working;
 use crate::{Agent, Outcome, Parameters};
 
 pub const AGENT: Agent = Agent {
@@ -54,6 +60,7 @@ const FOREIGN: &[&str] = &[
     "network_namespace",
     "send_arp_opts",
     "arp_sender",
+    "proto",
 ];
 
 fn foreign(parameters: &Parameters) -> Option<String> {
@@ -81,6 +88,24 @@ fn foreign(parameters: &Parameters) -> Option<String> {
     }
 }
 
+fn has_owner(parameters: &Parameters) -> bool {
+    parameters.text(OWNED_PARAMETER).is_some()
+}
+
+/// Whether this agent runs a resource whose parameters it supports. The answer is the same for all actions.
+pub(crate) fn replaces_packaged(parameters: &Parameters) -> bool {
+    parameters.provider == "relevo" || has_owner(parameters) || is_equivalent(Packaged::current(), parameters)
+}
+
+fn is_equivalent(packaged: Packaged, parameters: &Parameters) -> bool {
+    match packaged {
+        Packaged::Absent | Packaged::Debian12 => true,
+        // That agent gives an IPv6 address a label, which keeps it from being the source of outgoing connections.
+        Packaged::Debian13 => parameters.text("ip").is_some_and(|ip| !ip.contains(':')),
+        Packaged::Other => false,
+    }
+}
+
 fn is_on_infiniband(config: &Config) -> bool {
     /// Length of an IP-over-InfiniBand hardware address (RFC 4391).
     const ADDRESS_BYTES: usize = 20;
@@ -99,6 +124,10 @@ fn is_on_infiniband(config: &Config) -> bool {
 
 /// True if no interface has the address, whatever the other parameters are.
 fn is_stopped(parameters: &Parameters) -> bool {
+    // An unknown agent may have more to undo than the address.
+    if Packaged::current() == Packaged::Other {
+        return false;
+    }
     // With these the packaged agent uses another address or another network namespace.
     if parameters.is_true("unique_clone_address", false) || parameters.text("network_namespace").is_some() {
         return false;
@@ -156,7 +185,7 @@ pub fn run(action: &Task, parameters: &Parameters) -> Outcome {
 ///
 /// Once the place is back, the monitor fails, and the cluster adds the address.
 fn is_left_to_link_check(kernel: &mut Rtnl, config: &Config) -> bool {
-    if !is_watched(config.ip) {
+    if !config.is_watched {
         return false;
     }
 
@@ -200,20 +229,23 @@ fn monitor(kernel: &mut Rtnl, config: &Config, interval_ms: Option<u64>) -> Resu
     let place = match place::find(kernel, config) {
         Ok(place) => place,
         Err(_) if is_probe => return Ok(Outcome::of(OcfExit::NOT_RUNNING)),
+        Err(Unplaced::NoInterface(text)) if config.prefix.is_some() => {
+            return Ok(Outcome::because(OcfExit::NOT_RUNNING, text));
+        }
         Err(unplaced) => return Err(unplaced.outcome(false)),
     };
     if served(kernel, config, &place)?.is_none() {
         return Ok(Outcome::of(OcfExit::NOT_RUNNING));
     }
     if config.refresh_count > 0 && !config.ip.is_ipv6() {
-        announce_in_background(&place.link, config.ip, config.refresh_count, config.interval);
+        announce_in_background(&place.link, config.ip, config.refresh_count, config.interval, false);
     }
     Ok(Outcome::of(OcfExit::OK))
 }
 
 fn stop(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     let ours = match place::find(kernel, config) {
-        Ok(place) if !is_watched(config.ip) || place.link.is_loopback() => served(kernel, config, &place)?,
+        Ok(place) if !config.is_watched || place.link.is_loopback() => served(kernel, config, &place)?,
         // The interface may have lost its routes or its name, but not the address.
         _ => place::forlorn(kernel, config)?,
     };
@@ -252,7 +284,7 @@ fn delete_alone(kernel: &mut Rtnl, address: &Address) -> Result<(), sys::Errno> 
 /// The interface and label for the address. Configuration errors are detected here.
 fn placed(kernel: &mut Rtnl, config: &Config) -> Result<(Place, Option<String>), Outcome> {
     // A configuration error rules out all nodes. `relevo vip` has verified the interface, so only this node is at fault.
-    let place = place::find(kernel, config).map_err(|unplaced| unplaced.outcome(!is_watched(config.ip)))?;
+    let place = place::find(kernel, config).map_err(|unplaced| unplaced.outcome(!config.is_watched))?;
     let label = config.label_on(&place.link.name);
     let label = label.map_err(|why| Outcome::because(OcfExit::NOT_CONFIGURED, why.to_string()))?;
     Ok((place, label))
@@ -260,16 +292,12 @@ fn placed(kernel: &mut Rtnl, config: &Config) -> Result<(Place, Option<String>),
 
 fn start(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     let (place, label) = placed(kernel, config)?;
-    let Place { link, prefix } = &place;
+    let Place { link, prefix, .. } = &place;
     if served(kernel, config, &place)?.is_some() {
         return Ok(Outcome::of(OcfExit::OK));
     }
-    let own_broadcast = match config.ip.is_ipv4() {
-        true => place::own_broadcast(kernel, config, &place)?,
-        false => None,
-    };
     let options = AddressOptions {
-        broadcast: config.broadcast(*prefix, own_broadcast),
+        broadcast: config.broadcast(*prefix, place.broadcast),
         label,
         flags: if config.ip.is_ipv6() && config.no_dad { NODAD } else { 0 },
         preferred_s: config.preferred_s,
@@ -284,7 +312,7 @@ fn start(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     if config.ip.is_ipv6() && !config.no_dad && !link.is_loopback() {
         wait_until_usable(kernel, config, &place)?;
     }
-    announce_in_background(link, config.ip, config.count, config.interval);
+    announce_in_background(link, config.ip, config.count, config.interval, config.is_watched);
     Ok(Outcome::of(OcfExit::OK))
 }
 
@@ -336,19 +364,16 @@ mod tests {
     }
 
     #[test]
-    fn an_absent_address_is_stopped_here_whatever_the_parameters_are() {
-        for odd in
-            [("cidr_netmask", "99"), ("lvs_support", "true"), ("arp_count", "many"), ("ip", "999.1.1.1")]
-        {
-            let parameters = if odd.0 == "ip" { with(&[odd]) } else { with(&[("ip", "192.0.2.77"), odd]) };
-            assert!(
-                AGENT.handles(&Task::Stop, &parameters) && !AGENT.handles(&Task::Start, &parameters),
-                "{odd:?}"
-            );
-            assert_eq!(run(&Task::Stop, &parameters).exit, OcfExit::OK);
-        }
-        assert!(!AGENT.handles(&Task::Stop, &with(&[("ip", "127.0.0.1"), ("lvs_support", "true")])));
-        assert!(!AGENT.handles(&Task::Stop, &with(&[("ip", "192.0.2.77"), ("network_namespace", "blue")])));
+    fn an_agent_that_has_not_been_compared_runs_itself() {
+        let four = with(&[("ip", "192.0.2.77")]);
+        let six = with(&[("ip", "fd00::1")]);
+        let all = [Packaged::Absent, Packaged::Debian12, Packaged::Debian13, Packaged::Other];
+        assert_eq!(all.map(|packaged| is_equivalent(packaged, &four)), [true, true, true, false]);
+        assert_eq!(all.map(|packaged| is_equivalent(packaged, &six)), [true, true, false, false]);
+
+        let owned = six.with(OWNED_PARAMETER, "vip");
+        assert!(AGENT.handles(&owned));
+        assert!(!AGENT.handles(&owned.with("trace_ra", "1")));
     }
 
     #[test]

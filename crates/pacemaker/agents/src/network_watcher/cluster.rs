@@ -1,5 +1,7 @@
-//! What the network watcher needs to know of the cluster. It reads the CIB only while a decision depends on it.
+//! What the network watcher needs to know of the cluster. It reads the CIB after an event, and regularly only while a
+//! decision depends on it.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
@@ -10,6 +12,7 @@ use cib_model::{constraint, nodes};
 use pacemaker_client::{Cib, Place};
 use xml::Document;
 
+use crate::healthcheck::tracker::AUDIT_INTERVAL;
 use crate::healthcheck::verdict::impairment_attribute;
 
 /// The CIB shows the consequences of an event a little later, so it is read after pauses that double from this one.
@@ -26,6 +29,7 @@ pub(super) struct Peer {
     pub fails_more: bool,
     /// The rank of its impairment; 0 for none.
     pub impairment: u8,
+    pub is_holder: bool,
 }
 
 /// A virtual IP, as seen from this node.
@@ -34,6 +38,8 @@ pub(super) struct Service {
     pub parts: Vec<String>,
     /// Each with its state on this node, if that is known.
     pub addresses: Vec<(IpAddr, Option<Activity>)>,
+    /// The same addresses, each with its `nic`.
+    pub interfaces: BTreeMap<IpAddr, Option<String>>,
     /// All addresses and routes have started here.
     pub is_complete: bool,
     pub is_elsewhere: bool,
@@ -41,6 +47,12 @@ pub(super) struct Service {
     pub required: Level,
     pub peers: Vec<Peer>,
     pub has_offline_node: bool,
+    /// There are other nodes, and all of them are offline.
+    pub is_alone: bool,
+}
+
+fn activity(cib: &Document, node: &str, resource: Resource<'_>) -> Option<Activity> {
+    status::node_named(cib, node)?.history(resource.id())?.activity()
 }
 
 fn required_level(vip: &VirtualIp<'_>, results: &[CheckResult<'_>]) -> Level {
@@ -63,6 +75,7 @@ impl Peer {
             required: required_level(vip, &results),
             fails_more: results.iter().zip(own).any(|(other, own)| has_failed(other) && !has_failed(own)),
             impairment: results.iter().find_map(rank).unwrap_or(0),
+            is_holder: activity(cib, node, vip.leader) == Some(Activity::Started),
         }
     }
 }
@@ -73,6 +86,7 @@ fn services(cib: &Document, own_node: &str) -> Vec<Service> {
     let count = others.len();
     others.retain(|node| node.name().is_some_and(|name| status::is_member(cib, name)));
     let has_offline_node = others.len() < count;
+    let is_alone = has_offline_node && others.is_empty();
     others.retain(|node| !node.flag("standby") && !node.flag("maintenance"));
     let others: Vec<&str> = others.iter().filter_map(|node| node.name()).collect();
 
@@ -80,9 +94,6 @@ fn services(cib: &Document, own_node: &str) -> Vec<Service> {
         .filter(|one| one.attr("score") == Some("-INFINITY"))
         .filter_map(|one| one.attr("rsc").zip(one.attr("node")))
         .collect();
-    let activity = |node: &str, resource: Resource<'_>| {
-        status::node_named(cib, node)?.history(resource.id())?.activity()
-    };
 
     let mut all = Vec::new();
     for vip in vip::all(cib) {
@@ -97,12 +108,22 @@ fn services(cib: &Document, own_node: &str) -> Vec<Service> {
 
         all.push(Service {
             parts: parts.map(|part| part.id().to_string()).collect(),
-            addresses: vip.addresses().map(|(resource, ip)| (ip, activity(own_node, resource))).collect(),
-            is_complete: network.all(|part| activity(own_node, part) == Some(Activity::Started)),
-            is_elsewhere: others.iter().any(|node| activity(node, vip.leader) == Some(Activity::Started)),
+            addresses: vip
+                .addresses()
+                .map(|(resource, ip)| (ip, activity(cib, own_node, resource)))
+                .collect(),
+            interfaces: vip
+                .addresses()
+                .map(|(resource, ip)| (ip, resource.parameter("nic").map(str::to_string)))
+                .collect(),
+            is_complete: network.all(|part| activity(cib, own_node, part) == Some(Activity::Started)),
+            is_elsewhere: others
+                .iter()
+                .any(|node| activity(cib, node, vip.leader) == Some(Activity::Started)),
             required: required_level(&vip, &results),
             peers: allowed.map(|node| Peer::read(cib, &vip, node, &results)).collect(),
             has_offline_node,
+            is_alone,
         });
     }
     all
@@ -112,6 +133,13 @@ fn query() -> Option<Document> {
     let mut cib = Cib::open(crate::healthcheck::AGENT.name, &Place::Live).ok()?;
     cib.limit(QUERY_TIMEOUT);
     cib.query(None, 0).ok()
+}
+
+/// The addresses of the virtual IP with this member; `None` if there is none, or the CIB cannot be read.
+pub(crate) fn configured_addresses(member: &str) -> Option<Vec<IpAddr>> {
+    let cib = query()?;
+    let vip = vip::all(&cib).into_iter().find(|vip| vip.members.iter().any(|(_, one)| one.id() == member))?;
+    Some(vip.addresses().map(|(_, ip)| ip).collect())
 }
 
 pub(super) struct Observer {
@@ -147,15 +175,13 @@ impl Observer {
         self.due = self.due.map(|_| self.earliest);
     }
 
-    /// Reads the CIB if that is due. Without a `longest_pause`, it forgets what it has read.
+    /// Reads the CIB if that is due. Without a `longest_pause`, it does so only once after each event.
     pub fn refresh(&mut self, longest_pause: Option<Duration>) {
         let began = Instant::now();
-        let Some(longest_pause) = longest_pause else {
-            self.services.clear();
-            self.is_current = false;
+        if longest_pause.is_none() && self.is_current {
             self.due = None;
             return;
-        };
+        }
         if began < *self.due.get_or_insert(self.earliest) {
             return;
         }
@@ -168,9 +194,13 @@ impl Observer {
 
         let now = Instant::now();
         self.earliest = now + ((now - began) * COST_FACTOR).clamp(FIRST_PAUSE, Duration::from_secs(1));
-        self.pause = self.pause.min(longest_pause);
+        self.pause = self.pause.min(longest_pause.unwrap_or(AUDIT_INTERVAL));
         self.due = Some(self.earliest.max(now + self.pause));
         self.pause *= 2;
+    }
+
+    pub fn services(&self) -> &[Service] {
+        &self.services
     }
 
     /// The virtual IP with this member or check.

@@ -14,8 +14,9 @@ use super::cluster::Observer;
 use super::gains::Gains;
 use super::holdings::Holdings;
 use super::link::LinkCheck;
+use super::lone_start::LoneStart;
 use super::role::{Commands, RoleKeeper};
-use super::{Duty, NAME, routes, socket_path};
+use super::{Duty, NAME, contested_path, routes, socket_path};
 use crate::Parameters;
 use crate::healthcheck::network::Interfaces;
 use crate::healthcheck::process::{self, Process};
@@ -36,12 +37,13 @@ struct Watcher {
     commands: Commands,
     gains: Gains,
     holdings: Holdings,
+    lone_start: LoneStart,
     cluster: Observer,
     publisher: Publisher,
 }
 
 impl Watcher {
-    fn read_duties(&mut self, trusts_first: bool) -> io::Result<()> {
+    fn read_duties(&mut self, trusts_first: bool) {
         let mut links = std::mem::take(&mut self.links);
         for (id, parameters) in Duty::Link.all() {
             let kept = links.remove(&id).filter(|link| link.parameters == parameters);
@@ -57,42 +59,80 @@ impl Watcher {
         }
         self.gains.read_duties();
 
-        let mut addresses: Vec<IpAddr> = self.roles.values().flat_map(RoleKeeper::addresses).collect();
+        for ip in self.holdings.watched.clone() {
+            if std::fs::remove_file(contested_path(ip)).is_ok() {
+                self.holdings.interrupt(ip);
+            }
+        }
+    }
+
+    /// Takes the addresses to watch from the cluster's configuration. Returns whether they have changed.
+    fn follow_addresses(&mut self) -> io::Result<bool> {
+        for link in self.links.values_mut() {
+            link.follow(&self.cluster);
+        }
+        for role in self.roles.values_mut() {
+            role.follow_addresses(&self.cluster);
+        }
+
+        let mut addresses: Vec<IpAddr> =
+            self.roles.values().flat_map(|role| &role.addresses).copied().collect();
         addresses.extend(self.links.values().flat_map(|link| link.tracker.config.announced()));
         addresses.sort();
         addresses.dedup();
-        if addresses != self.holdings.watched {
-            Process::of(NAME).set_announced(&addresses)?;
-            self.holdings.watched = addresses;
+        if addresses == self.holdings.watched {
+            return Ok(false);
         }
-        Ok(())
+
+        Process::of(NAME).set_announced(&addresses)?;
+        self.holdings.watched = addresses;
+        Ok(true)
     }
 
     /// How often the cluster must be read; `None` while nothing depends on it.
     fn interest(&self, interfaces: &Interfaces) -> Option<Duration> {
         let is_impaired = self.links.values().any(|link| link.is_impaired(interfaces));
-        if is_impaired || self.gains.has_failures() || self.holdings.has_unconfirmed() {
+        if is_impaired
+            || self.gains.has_failures()
+            || self.holdings.has_unconfirmed()
+            || self.lone_start.is_waiting()
+        {
             return Some(CLOSE_WATCH);
         }
-        (!self.roles.is_empty()).then_some(AUDIT_INTERVAL)
+        (!self.roles.is_empty() || self.links.values().any(LinkCheck::is_down)).then_some(AUDIT_INTERVAL)
     }
 
     /// Returns when the next round is due.
-    fn round(&mut self) -> Instant {
+    fn round(&mut self) -> io::Result<Instant> {
         let now = Instant::now();
-        let Ok(interfaces) = Interfaces::read() else { return now + CLOSE_WATCH };
+        let Ok(mut interfaces) = Interfaces::read() else { return Ok(now + CLOSE_WATCH) };
 
-        self.gains.collect();
+        self.gains.collect(&self.cluster);
         self.holdings.compare(&interfaces);
         self.cluster.refresh(self.interest(&interfaces));
+        if self.follow_addresses()? {
+            // A virtual IP is none of the node's own addresses.
+            interfaces = Interfaces::read().unwrap_or(interfaces);
+            self.holdings.compare(&interfaces);
+            self.cluster.refresh(self.interest(&interfaces));
+        }
         self.holdings.confirm(&self.cluster, &interfaces);
 
-        let mut deadlines = Vec::new();
+        let mut deadlines = Vec::from_iter(self.lone_start.probe(&self.cluster, &interfaces));
         for link in self.links.values_mut() {
-            deadlines.extend(link.judge(&interfaces, &self.cluster, &self.holdings, &self.gains, now));
+            deadlines.extend(link.judge(
+                &interfaces,
+                &self.cluster,
+                &self.holdings,
+                &self.gains,
+                &self.lone_start,
+                now,
+            ));
         }
         for role in self.roles.values_mut() {
-            deadlines.extend(role.follow(&self.cluster, &self.holdings, &mut self.commands));
+            let service = self.cluster.service_of(role.parameters.id());
+            let link = service.and_then(|service| service.parts.iter().find_map(|id| self.links.get(id)));
+            deadlines.extend(role.follow(&self.cluster, &self.holdings, link, &mut self.commands));
         }
         if self.publisher.publish(self.links.values_mut().map(|link| &mut link.tracker).collect()) {
             self.cluster.expect_change();
@@ -101,7 +141,7 @@ impl Watcher {
         deadlines.extend(self.holdings.announce(&interfaces));
         deadlines.extend(self.holdings.probe());
         deadlines.extend(self.cluster.due());
-        deadlines.into_iter().fold(now + IDLE_PAUSE, Instant::min)
+        Ok(deadlines.into_iter().fold(now + IDLE_PAUSE, Instant::min))
     }
 }
 
@@ -137,11 +177,12 @@ pub(crate) fn run(parameters: &Parameters) -> io::Result<()> {
         commands: Commands::default(),
         gains: Gains::default(),
         holdings: Holdings::new(),
+        lone_start: LoneStart::default(),
         cluster: Observer::new(parameters.node()),
         publisher: Publisher::new(),
     };
-    watcher.read_duties(parameters.is_true("trust_first", false))?;
-    let mut due = watcher.round();
+    watcher.read_duties(parameters.is_true("trust_first", false));
+    let mut due = watcher.round()?;
     process::report_ready();
 
     loop {
@@ -153,7 +194,7 @@ pub(crate) fn run(parameters: &Parameters) -> io::Result<()> {
 
         let callers: Vec<_> = listener.incoming().map_while(Result::ok).collect();
         if !callers.is_empty() {
-            watcher.read_duties(false)?;
+            watcher.read_duties(false);
             watcher.cluster.expect_change();
         }
         for change in pending_changes(&mut kernel)? {
@@ -161,7 +202,7 @@ pub(crate) fn run(parameters: &Parameters) -> io::Result<()> {
             watcher.cluster.expect_change();
         }
 
-        due = watcher.round();
+        due = watcher.round()?;
         // Closing a connection is the answer.
         drop(callers);
         std::thread::sleep(GATHERING);

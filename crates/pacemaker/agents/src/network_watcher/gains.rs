@@ -5,7 +5,7 @@ use std::io;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
-use super::cluster::Service;
+use super::cluster::{Observer, Peer, Service};
 use super::{Duty, duty, wake};
 use crate::healthcheck::network::{Fault, Impairment};
 use crate::{Parameters, vip_hook};
@@ -48,6 +48,16 @@ impl Failure {
 
     fn is_repeating(&self) -> bool {
         matches!(self.phase, Phase::Repeating { .. })
+    }
+
+    /// While the command fails on the holder too, another move would only interrupt the clients. This node stays at fault,
+    /// and the holder repeats the command.
+    fn compare_with(&mut self, peers: &[Peer]) {
+        if let Phase::Abandoned { until } = &mut self.phase
+            && peers.iter().any(|peer| peer.is_holder && peer.impairment == Impairment::GainFails as u8)
+        {
+            *until = Instant::now() + self.penalty;
+        }
     }
 
     /// Returns whether the failure is still worth remembering.
@@ -130,7 +140,12 @@ impl Gains {
         }
     }
 
-    pub fn collect(&mut self) {
+    pub fn collect(&mut self, cluster: &Observer) {
+        for (id, failure) in &mut self.0 {
+            if let Some(service) = cluster.service_of(id) {
+                failure.compare_with(&service.peers);
+            }
+        }
         self.0.retain(|_, failure| failure.update());
     }
 
@@ -149,5 +164,34 @@ impl Gains {
 
     pub fn warning(&self, service: &Service) -> Option<String> {
         self.of(service).filter(|failure| failure.is_repeating()).map(Failure::text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cib_model::vip::Level;
+
+    use super::*;
+
+    #[test]
+    fn a_node_stays_at_fault_only_while_the_holder_fails_too() {
+        let failing = Impairment::GainFails as u8;
+        for (is_holder, impairment, expected) in
+            [(true, failing, true), (true, 0, false), (false, failing, false)]
+        {
+            let mut failure = Failure {
+                parameters: Parameters::default(),
+                cause: String::new(),
+                phase: Phase::Abandoned { until: Instant::now() },
+                penalty: FIRST_PENALTY,
+            };
+            failure.compare_with(&[Peer {
+                required: Level::Healthy,
+                fails_more: false,
+                impairment,
+                is_holder,
+            }]);
+            assert_eq!(failure.is_fault(), expected);
+        }
     }
 }

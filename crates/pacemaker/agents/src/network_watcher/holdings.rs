@@ -14,6 +14,8 @@ use crate::ipaddr2::rivals;
 
 /// An address is a stray copy if the cluster has not recorded its start after this time.
 const RECORDING_TIME: Duration = Duration::from_secs(3);
+/// For this long, a new copy is not announced while another host answers for the address.
+const YIELDING_TIME: Duration = Duration::from_millis(2_500);
 const PROBE_INTERVAL: Duration = Duration::from_secs(10);
 /// The time after which the result of a probe is collected, and after which a changed result is probed again.
 const PROBE_TIME: Duration = Duration::from_millis(500);
@@ -35,6 +37,8 @@ enum Holding {
 pub(super) struct Holdings {
     pub watched: Vec<IpAddr>,
     held: BTreeMap<IpAddr, Holding>,
+    /// When each address was added, during its [`YIELDING_TIME`].
+    added: BTreeMap<IpAddr, Instant>,
     /// The addresses that were removed since the last round, even if they have returned.
     removed: Vec<IpAddr>,
     announcer: Announcer,
@@ -50,6 +54,7 @@ impl Holdings {
         Holdings {
             watched: Vec::new(),
             held: BTreeMap::new(),
+            added: BTreeMap::new(),
             removed: Vec::new(),
             announcer: Announcer::default(),
             rivals: Rivals::new(),
@@ -61,10 +66,17 @@ impl Holdings {
 
     pub fn note(&mut self, change: &Change) {
         self.announcer.note(change);
-        if let Change::AddressRemoved(address) = change {
-            self.held.remove(&address.ip);
-            self.removed.push(address.ip);
+        match change {
+            Change::AddressRemoved(address) => self.interrupt(address.ip),
+            Change::AddressAdded(address) => drop(self.added.insert(address.ip, Instant::now())),
+            _ => {}
         }
+    }
+
+    /// The address was removed, or another node has had it too.
+    pub fn interrupt(&mut self, ip: IpAddr) {
+        self.held.remove(&ip);
+        self.removed.push(ip);
     }
 
     pub fn compare(&mut self, interfaces: &Interfaces) {
@@ -135,7 +147,8 @@ impl Holdings {
     /// Returns when to call again.
     pub fn announce(&mut self, interfaces: &Interfaces) -> Option<Instant> {
         let addresses = self.addresses(&[Holding::Confirmed, Holding::Unrelated]);
-        self.announcer.announce(interfaces, &addresses)
+        self.added.retain(|_, at| at.elapsed() < YIELDING_TIME);
+        self.announcer.announce(interfaces, &addresses, &Vec::from_iter(self.added.keys().copied()))
     }
 
     /// Looks for other holders in a thread, since that waits for their answers. Returns when to call again.

@@ -13,6 +13,7 @@ use sys::rtnl::Link;
 use super::cluster::{Observer, Peer, Service};
 use super::gains::Gains;
 use super::holdings::Holdings;
+use super::lone_start::LoneStart;
 use crate::healthcheck::Config;
 use crate::healthcheck::network::{Fault, Impairment, Interfaces};
 use crate::healthcheck::tracker::Tracker;
@@ -21,6 +22,8 @@ use crate::{Parameters, log};
 pub(super) struct LinkCheck {
     pub parameters: Parameters,
     pub tracker: Tracker,
+    /// It has failed only because of [`LoneStart`].
+    is_held_back: bool,
 }
 
 /// Whether a working interface has one of Corosync's addresses; `None` if corosync.conf has names instead.
@@ -36,7 +39,21 @@ impl LinkCheck {
     pub fn new(parameters: Parameters, trusts_first: bool) -> Option<LinkCheck> {
         let mut config = Config::read(&parameters).ok()?;
         config.trusts_first |= trusts_first;
-        Some(LinkCheck { parameters, tracker: Tracker::new(config) })
+        Some(LinkCheck { parameters, tracker: Tracker::new(config), is_held_back: false })
+    }
+
+    pub fn follow(&mut self, cluster: &Observer) {
+        let config = &mut self.tracker.config;
+        if let Some((network, service)) = config.network.as_mut().zip(cluster.service_of(&config.id))
+            && cluster.is_current
+        {
+            network.follow(&service.interfaces);
+        }
+    }
+
+    /// Whether the check has failed because no address can work on this node.
+    pub fn is_down(&self) -> bool {
+        self.tracker.verdict.level == Some(Level::Failed) && self.tracker.verdict.impairment.is_none()
     }
 
     fn fault(&self, interfaces: &Interfaces) -> Option<Fault> {
@@ -75,6 +92,7 @@ impl LinkCheck {
         cluster: &Observer,
         holdings: &Holdings,
         gains: &Gains,
+        lone_start: &LoneStart,
         now: Instant,
     ) -> Option<Instant> {
         let service = cluster.service_of(&self.tracker.config.id);
@@ -92,6 +110,17 @@ impl LinkCheck {
             warning = warning.or(failure.take());
         }
         warning = warning.or_else(|| gains.warning(service?));
+
+        let objection =
+            service.and_then(|service| lone_start.objection(service)).filter(|_| failure.is_none());
+        if std::mem::replace(&mut self.is_held_back, objection.is_some())
+            && objection.is_none()
+            && failure.is_none()
+        {
+            // The other holder may have failed just now.
+            self.tracker.assume_healthy();
+        }
+        failure = failure.or(objection);
 
         if let Some(text) = warning.as_ref().filter(|_| warning != self.tracker.verdict.warning) {
             log::warning(&self.tracker.config.id, text);

@@ -9,14 +9,17 @@ mod event_loop;
 mod gains;
 mod holdings;
 mod link;
+mod lone_start;
 mod role;
 mod routes;
 
 use std::io::{self, Read};
+use std::net::IpAddr;
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
+pub(crate) use cluster::configured_addresses;
 pub(crate) use duty::Duty;
 pub(crate) use event_loop::run;
 use rustix::net::{AddressFamily, SocketAddrUnix, SocketFlags, SocketType};
@@ -45,6 +48,19 @@ fn connect() -> io::Result<UnixStream> {
 /// Makes the watcher, if there is one, read its duties and the state of the cluster again.
 pub(crate) fn wake() {
     let _ = connect();
+}
+
+fn contested_path(ip: IpAddr) -> PathBuf {
+    duty::path(&ip.to_string(), "contested")
+}
+
+/// Tells the watcher that another node has had these addresses too, and may have run its command for a master.
+pub(crate) fn report_contested(addresses: &[IpAddr]) {
+    for ip in addresses {
+        // Without a watcher, there is no directory.
+        let _ = std::fs::write(contested_path(*ip), "");
+    }
+    wake();
 }
 
 /// Like [`wake`], and waits for the answer. A slow watcher fails no action, because it acts on its duties later.

@@ -11,6 +11,7 @@ use cib_model::vip::Level;
 use super::cluster::Observer;
 use super::duty;
 use super::holdings::Holdings;
+use super::link::LinkCheck;
 use crate::vip_notify::{self, Role};
 use crate::{Parameters, log};
 
@@ -50,6 +51,7 @@ impl Drop for Commands {
 pub(super) struct RoleKeeper {
     pub parameters: Parameters,
     role: Option<Role>,
+    pub addresses: Vec<IpAddr>,
     has_held: bool,
     /// The master has been without its addresses, as when a partition heals. Another node may have claimed the role.
     is_interrupted: bool,
@@ -59,17 +61,36 @@ pub(super) struct RoleKeeper {
 impl RoleKeeper {
     pub fn new(parameters: Parameters) -> RoleKeeper {
         let role = Role::saved(parameters.id());
-        RoleKeeper { parameters, role, has_held: false, is_interrupted: false, unconfirmed: None }
+        let addresses = vip_notify::addresses(&parameters);
+        RoleKeeper { parameters, role, addresses, has_held: false, is_interrupted: false, unconfirmed: None }
     }
 
-    pub fn addresses(&self) -> Vec<IpAddr> {
-        vip_notify::addresses(&self.parameters)
+    pub fn follow_addresses(&mut self, cluster: &Observer) {
+        if let Some(service) = cluster.service_of(self.parameters.id()) {
+            self.addresses = service.interfaces.keys().copied().collect();
+        }
     }
 
     /// The present role if it is known, and whether the cluster confirms it.
-    fn observe(&mut self, cluster: &Observer, holdings: &Holdings) -> Option<(Role, bool)> {
+    fn observe(
+        &mut self,
+        cluster: &Observer,
+        holdings: &Holdings,
+        link: Option<&LinkCheck>,
+    ) -> Option<(Role, bool)> {
         let service = cluster.service_of(self.parameters.id());
-        let addresses = self.addresses();
+
+        // If the cluster communicates over the failed interface, it learns of the fault only after its token timeout.
+        if link.is_some_and(LinkCheck::is_down) {
+            return Some((Role::Fault, true));
+        }
+        if self.role == Some(Role::Fault)
+            && link.is_some_and(|link| link.tracker.verdict.level == Some(Level::Uncertain))
+        {
+            return None;
+        }
+
+        let addresses = &self.addresses;
         if addresses.iter().any(|ip| holdings.is_confirmed(*ip)) {
             self.has_held = true;
             return Some((Role::Master, service.is_some_and(|service| service.is_complete)));
@@ -95,11 +116,12 @@ impl RoleKeeper {
         &mut self,
         cluster: &Observer,
         holdings: &Holdings,
+        link: Option<&LinkCheck>,
         commands: &mut Commands,
     ) -> Option<Instant> {
         let now = Instant::now();
         let unconfirmed = self.unconfirmed.take();
-        let (mut role, is_confirmed) = self.observe(cluster, holdings)?;
+        let (mut role, is_confirmed) = self.observe(cluster, holdings, link)?;
         if self.role == Some(role) && !(role == Role::Master && self.is_interrupted) {
             return None;
         }

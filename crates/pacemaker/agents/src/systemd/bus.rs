@@ -20,7 +20,7 @@ const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 const JOBS_END: &str = "type='signal',sender='org.freedesktop.systemd1',interface='org.freedesktop.systemd1.Manager',\
     member='JobRemoved'";
 /// The unit in which Pacemaker runs.
-const PACEMAKER_UNIT: &str = "pacemaker.service";
+pub(super) const PACEMAKER_UNIT: &str = "pacemaker.service";
 /// A job that takes longer than this may have to be abandoned.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long systemd may take to tell a unit's state, and how often it is asked in case a signal was lost.
@@ -43,13 +43,13 @@ pub(super) fn run(action: &Task, unit: &Unit) -> Option<Result<Outcome, NoAnswer
     })
 }
 
-/// Reports whether the unit is active, at first and after each change. Returns when the bus fails.
-pub(super) fn follow(unit: &Unit, report: impl FnMut(bool)) -> Option<()> {
+/// Reports the unit's state, at first and after each change. Returns when the bus fails.
+pub(super) fn follow(unit: &Unit, report: impl FnMut(State)) -> Option<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
     runtime.block_on(async { follow_on(&Connection::system().await.ok()?, unit, report).await.ok() })
 }
 
-async fn follow_on(connection: &Connection, unit: &Unit, mut report: impl FnMut(bool)) -> zbus::Result<()> {
+async fn follow_on(connection: &Connection, unit: &Unit, mut report: impl FnMut(State)) -> zbus::Result<()> {
     let path: OwnedObjectPath =
         call(connection, "LoadUnit", &unit.name.as_str()).await?.body().deserialize()?;
     let rule = format!("type='signal',interface='{PROPERTIES}',path='{}'", path.as_str());
@@ -59,9 +59,9 @@ async fn follow_on(connection: &Connection, unit: &Unit, mut report: impl FnMut(
     while let Ok(state) =
         tokio::time::timeout(FOLLOW_TIMEOUT, text_of(connection, &path, (UNIT, "ActiveState"))).await
     {
-        let is_active = State::read(&state?) == State::Running;
-        if previous.replace(is_active) != Some(is_active) {
-            report(is_active);
+        let state = State::read(&state?);
+        if previous.replace(state) != Some(state) {
+            report(state);
         }
         let next = poll_fn(|context| Pin::new(&mut changes).poll_next(context));
         if let Ok(None) = tokio::time::timeout(FOLLOW_TIMEOUT, next).await {
@@ -354,7 +354,7 @@ mod tests {
                 }
             };
             tokio::select! {
-                ended = follow_on(&connection, &unit, |state| sender.try_send(state).unwrap()) => panic!("{ended:?}"),
+                ended = follow_on(&connection, &unit, |state| sender.try_send(state == State::Running).unwrap()) => panic!("{ended:?}"),
                 done = tokio::time::timeout(FOLLOW_TIMEOUT, changes) => done.unwrap(),
             }
         });

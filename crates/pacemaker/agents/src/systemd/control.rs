@@ -69,15 +69,21 @@ fn active_state(unit: &Unit) -> Result<String, NoAnswer> {
     if text.is_empty() && unit.has_systemd() { Err(NoAnswer(complaint(&answer))) } else { Ok(text) }
 }
 
-pub(super) fn is_active(unit: &Unit) -> bool {
+pub(super) fn state(unit: &Unit) -> State {
     let began = Instant::now();
     loop {
         match active_state(unit) {
-            Ok(text) => return State::read(&text) == State::Running,
+            Ok(text) => return State::read(&text),
             Err(_) if unit.has_systemd() && began.elapsed() < RETURN_TIMEOUT => std::thread::sleep(POLL),
-            Err(_) => return false,
+            Err(_) => return State::Stopped,
         }
     }
+}
+
+/// Whether systemd has a job for the unit, queued or running. If it does not say, the action proceeds without waiting.
+pub(super) fn has_job(unit: &Unit) -> bool {
+    let answer = query(&["show", "--value", "-p", "Job", &unit.name]);
+    answer.is_ok_and(|answer| answer.stdout_text().trim().parse::<u32>().is_ok_and(|id| id > 0))
 }
 
 /// For a missing unit, systemd before version 253 prints nothing.

@@ -12,17 +12,23 @@ mod watch;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use base::{OcfExit, Task};
 pub(crate) use watch::{ShutdownOrder, UnitWatch};
 
 use crate::Outcome;
+use crate::installed::names_in;
 
 /// systemd's directory for runtime units, which last until the next boot. If it is missing, the host is not running systemd.
 const RUNTIME_UNITS: &str = "/run/systemd/system";
 const DROP_IN: &str = "50-pacemaker.conf";
 const CHECK_DROP_IN_PREFIX: &str = "50-relevo-";
+/// A file with this prefix marks the unit of a virtual IP, which its administrator may restart. Unlike the drop-ins beside it,
+/// it outlasts a stop of the unit.
+const WATCHED_PREFIX: &str = "relevo-watched-";
+/// How long a start or a stop waits for another job of such a unit. A job that hangs must not make the stop fail.
+const JOB_WAIT: Duration = Duration::from_secs(10);
 /// Polling interval for a unit in a transitional state.
 const POLL: Duration = Duration::from_millis(250);
 const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
@@ -60,7 +66,41 @@ pub(crate) fn main(arguments: &[OsString]) -> i32 {
 struct NoAnswer(String);
 
 fn run(action: &Task, unit: &Unit) -> Outcome {
-    until_answered(unit, || bus::run(action, unit).unwrap_or_else(|| control::run(action, unit)))
+    let attempt =
+        || until_answered(unit, || bus::run(action, unit).unwrap_or_else(|| control::run(action, unit)));
+    if !unit.is_watched() {
+        return attempt();
+    }
+
+    // While Pacemaker stops, as at a shutdown, the unit's jobs wait for it.
+    let is_pacemaker_stopping = || control::has_job(&Unit::new(bus::PACEMAKER_UNIT, RUNTIME_UNITS));
+    after_jobs(action, || control::has_job(unit) && !is_pacemaker_stopping(), attempt)
+}
+
+/// Lets the administrator's job finish first. A unit is inactive between the two halves of a restart, and a job of the
+/// cluster would cancel the second.
+fn after_jobs(
+    action: &Task,
+    mut has_job: impl FnMut() -> bool,
+    mut attempt: impl FnMut() -> Outcome,
+) -> Outcome {
+    let began = Instant::now();
+    if matches!(action, Task::Start | Task::Stop) {
+        while began.elapsed() < JOB_WAIT && has_job() {
+            std::thread::sleep(POLL);
+        }
+        return attempt();
+    }
+
+    let outcome = attempt();
+    if outcome.exit != OcfExit::NOT_RUNNING {
+        return outcome;
+    }
+    // The caller enforces the monitor's timeout. The job may also have ended since the first attempt.
+    while has_job() {
+        std::thread::sleep(POLL);
+    }
+    attempt()
 }
 
 /// Repeats an action while systemd re-executes or the bus restarts, because a failure would restart a healthy service or
@@ -113,7 +153,7 @@ pub fn status(name: &str) -> UnitStatus {
     let unit = Unit::new(name, RUNTIME_UNITS);
     if !is_unit_name(name) || !control::is_available(&unit) {
         UnitStatus::Unavailable
-    } else if control::is_active(&unit) {
+    } else if control::state(&unit) == State::Running {
         UnitStatus::Active
     } else {
         UnitStatus::Inactive
@@ -132,6 +172,7 @@ pub(super) enum State {
     Running,
     OnItsWay,
     Stopped,
+    Failed,
 }
 
 impl State {
@@ -139,6 +180,7 @@ impl State {
         match text {
             "active" | "reloading" | "refreshing" => State::Running,
             "activating" | "deactivating" => State::OnItsWay,
+            "failed" => State::Failed,
             _ => State::Stopped,
         }
     }
@@ -148,7 +190,7 @@ impl State {
         match self {
             State::Running => Some(Outcome::of(OcfExit::OK)),
             State::OnItsWay => None,
-            State::Stopped => Some(Outcome::because(OcfExit::NOT_RUNNING, text)),
+            State::Stopped | State::Failed => Some(Outcome::because(OcfExit::NOT_RUNNING, text)),
         }
     }
 }
@@ -209,6 +251,10 @@ impl Unit {
         self.directory.is_dir()
     }
 
+    fn is_watched(&self) -> bool {
+        names_in(&self.drop_in().with_file_name("")).iter().any(|name| name.starts_with(WATCHED_PREFIX))
+    }
+
     fn drop_in(&self) -> PathBuf {
         self.directory.join(format!("{}.d", self.name)).join(DROP_IN)
     }
@@ -262,6 +308,18 @@ impl Unit {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_action_gets_its_result_only_after_a_queued_job() {
+        for action in [Task::Monitor, Task::Start, Task::Stop] {
+            let is_queued = std::cell::Cell::new(true);
+            let attempt = || Outcome::of(if is_queued.get() { OcfExit::NOT_RUNNING } else { OcfExit::OK });
+            assert_eq!(after_jobs(&action, || is_queued.replace(false), attempt).exit, OcfExit::OK);
+        }
+
+        let dead = Outcome::of(OcfExit::NOT_RUNNING);
+        assert_eq!(after_jobs(&Task::Monitor, || false, || dead.clone()), dead);
+    }
 
     #[test]
     fn names_of_units() {

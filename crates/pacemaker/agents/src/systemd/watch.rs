@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sys::poll::EventFd;
 
-use super::{CHECK_DROP_IN_PREFIX, RUNTIME_UNITS, Unit, bus, control};
+use super::{CHECK_DROP_IN_PREFIX, RUNTIME_UNITS, State, Unit, WATCHED_PREFIX, bus, control};
 
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(5);
 const RECONNECT_DELAY: Duration = Duration::from_secs(5);
@@ -14,19 +14,19 @@ const RECONNECT_DELAY: Duration = Duration::from_secs(5);
 pub(crate) struct UnitWatch {
     unit: Unit,
     /// `None` while the bus does not answer.
-    is_active: Mutex<Option<bool>>,
+    state: Mutex<Option<State>>,
 }
 
 impl UnitWatch {
     /// Starts a thread that lasts as long as the process, and notifies `changed`.
     pub fn start(name: &str, changed: Arc<EventFd>) -> Arc<UnitWatch> {
-        let watch = Arc::new(UnitWatch { unit: Unit::new(name, RUNTIME_UNITS), is_active: Mutex::new(None) });
+        let watch = Arc::new(UnitWatch { unit: Unit::new(name, RUNTIME_UNITS), state: Mutex::new(None) });
         let shared = watch.clone();
         std::thread::spawn(move || {
-            let store = |value| *shared.is_active.lock().unwrap_or_else(PoisonError::into_inner) = value;
+            let store = |value| *shared.state.lock().unwrap_or_else(PoisonError::into_inner) = value;
             loop {
-                bus::follow(&shared.unit, |is_active| {
-                    store(Some(is_active));
+                bus::follow(&shared.unit, |state| {
+                    store(Some(state));
                     changed.notify();
                 });
                 store(None);
@@ -40,9 +40,9 @@ impl UnitWatch {
         &self.unit.name
     }
 
-    pub fn is_active(&self) -> bool {
-        let known = *self.is_active.lock().unwrap_or_else(PoisonError::into_inner);
-        known.unwrap_or_else(|| control::is_active(&self.unit))
+    pub fn state(&self) -> State {
+        let known = *self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        known.unwrap_or_else(|| control::state(&self.unit))
     }
 }
 
@@ -51,17 +51,23 @@ impl UnitWatch {
 pub(crate) struct ShutdownOrder {
     directory: PathBuf,
     file: PathBuf,
+    /// See [`WATCHED_PREFIX`].
+    marker: PathBuf,
 }
 
 impl ShutdownOrder {
     pub fn new(unit: &str, check: &str) -> ShutdownOrder {
         let directory = Path::new(RUNTIME_UNITS).join(format!("{}.d", Unit::new(unit, RUNTIME_UNITS).name));
-        ShutdownOrder { file: directory.join(format!("{CHECK_DROP_IN_PREFIX}{check}.conf")), directory }
+        ShutdownOrder {
+            file: directory.join(format!("{CHECK_DROP_IN_PREFIX}{check}.conf")),
+            marker: directory.join(format!("{WATCHED_PREFIX}{check}.check")),
+            directory,
+        }
     }
 
     /// The check works without the drop-in, so a failure is only reported.
     pub fn install(&self) {
-        if !Path::new(RUNTIME_UNITS).is_dir() || self.file.exists() {
+        if !Path::new(RUNTIME_UNITS).is_dir() || self.file.exists() && self.marker.exists() {
             return;
         }
         if let Err(error) = self.write() {
@@ -71,6 +77,7 @@ impl ShutdownOrder {
 
     fn write(&self) -> std::io::Result<()> {
         std::fs::create_dir_all(&self.directory)?;
+        std::fs::write(&self.marker, "")?;
         std::fs::write(&self.file, "[Unit]\nBefore=pacemaker.service\n")?;
         sys::service::systemctl(&["daemon-reload"]).run(RELOAD_TIMEOUT)?;
         Ok(())
@@ -80,5 +87,6 @@ impl ShutdownOrder {
     pub fn remove(&self) {
         // It may never have been installed.
         let _ = std::fs::remove_file(&self.file);
+        let _ = std::fs::remove_file(&self.marker);
     }
 }

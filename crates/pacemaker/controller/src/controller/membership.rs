@@ -152,6 +152,7 @@ impl Controller {
         }
         if processes.is_after_pause {
             self.quorum_loss.note_pause();
+            self.cx.tenures.note_stall(env.now_ms);
         }
 
         let mut arrived = Vec::new();

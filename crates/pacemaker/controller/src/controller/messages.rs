@@ -1,6 +1,7 @@
 //! The exchanges between controllers: election, join, shutdown and throttling.
 
 use base::NodeId;
+use pacemaker_wire::own::controller::RECLAIM;
 use xml::{Document, Element};
 
 use super::Controller;
@@ -35,6 +36,9 @@ impl Controller {
             }
             "req_shutdown" if self.admission.upstream_dc().is_some() => {
                 self.cx.account.note_request_to_upstream(from, env.now_ms);
+            }
+            "noop" if RECLAIM.is_in(message) => {
+                self.cx.out.push(Output::Announce(RECLAIM.read(message).unwrap_or_default()))
             }
             "noop" if self.is_dc() => self.handover.receive(&mut self.cx, env, &self.transitions, message),
             "noop" => {
@@ -91,6 +95,7 @@ impl Controller {
 
     fn receive_announcement(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
         if join::has_stalled(message) && !self.is_evicting() {
+            self.cx.tenures.receive(from, message, env.now_ms);
             self.eviction = Eviction::begin(&mut self.cx, env, &mut self.transitions, from);
         }
         self.integration.receive_announcement(&mut self.cx, env, from);
@@ -129,6 +134,7 @@ impl Controller {
             return;
         }
 
+        self.cx.tenures.receive(from, request, env.now_ms);
         self.exchange.receive_request(&mut self.cx, from, request, self.integration.offered_ms(from));
         if self.returns.review(&mut self.cx, env, from, join::has_state(request)) {
             self.request_transition(&format!("{} may not return unfenced", self.cx.peers.name(from)));

@@ -16,7 +16,7 @@ use xml::Document;
 use crate::context::{Config, Context, Env};
 use crate::evidence::Exchange;
 use crate::fencing::Fencings;
-use crate::isolation::{Eviction, FinalStop, QuorumLoss};
+use crate::isolation::{Eviction, FinalStop, QuorumLoss, Tenures};
 use crate::join::{self, Admission, Integration};
 use crate::leadership::{Leadership, Role};
 use crate::membership::{Peer, Returns};
@@ -355,6 +355,11 @@ impl Controller {
     /// This node's capacity, as last set.
     pub fn throttle(&self) -> Option<Throttle> {
         throttle::own(&self.cx)
+    }
+
+    /// The driver reports there which addresses this node serves.
+    pub fn tenures(&mut self) -> &mut Tenures {
+        &mut self.cx.tenures
     }
 
     /// Identifies the operations that Relevo runs without a process. They do not count as jobs.

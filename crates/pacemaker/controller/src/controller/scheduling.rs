@@ -5,7 +5,7 @@ use xml::{Document, Element};
 
 use super::Controller;
 use crate::evidence::Exchange;
-use crate::isolation::QuorumLoss;
+use crate::isolation::{Eviction, QuorumLoss};
 use crate::membership::{Join, Quorum, names};
 use crate::status::{absent, clock, facts, node_states, nodes};
 use crate::timers::Timer;
@@ -176,6 +176,8 @@ impl Controller {
 
         if self.transitions.may_correct_cib() && self.correct_cib(env) {
             self.transitions.note_correction();
+        } else if let Some(eviction) = Eviction::of_later_copies(&mut self.cx, env, &mut self.transitions) {
+            self.eviction = Some(eviction);
         } else if overtakes {
             self.transitions.schedule_overtaking(&mut self.cx.out);
         } else {

@@ -7,6 +7,7 @@ use base::NodeId;
 use cib_model::status::{self, Activity, NodeState};
 use xml::Document;
 
+use super::tenures;
 use super::views::with_everything_stopped;
 use crate::active::{has_one_promoted, instance_of, presumed_activity, runs_once};
 use crate::context::{Context, Env};
@@ -33,7 +34,7 @@ impl Eviction {
             return None;
         }
 
-        let resources = taken_over(env, node);
+        let resources = &taken_over(env, node) - &tenures::kept_by(cx, env, node);
         if resources.is_empty() {
             return None;
         }
@@ -41,6 +42,22 @@ impl Eviction {
         let list = Vec::from_iter(resources.iter().map(String::as_str)).join(" ");
         let name = cx.peers.name(node);
         cx.out.log(format!("{name} was considered lost but still runs {list}: stopping them there"));
+        Some(Eviction { scheduler_run: transitions.run_scheduler(&mut cx.out), node, resources })
+    }
+
+    /// Asks the scheduler for the stops of virtual IPs that another node has served for longer, if there are any.
+    pub fn of_later_copies(
+        cx: &mut Context,
+        env: &Env<'_>,
+        transitions: &mut Transitions,
+    ) -> Option<Eviction> {
+        let (node, resources) = tenures::take_later_copies(cx, env)?;
+
+        let list = Vec::from_iter(resources.iter().map(String::as_str)).join(" ");
+        let name = cx.peers.name(node);
+        cx.out.log(format!(
+            "Another node keeps {list} after the partitions have merged: stopping them on {name}"
+        ));
         Some(Eviction { scheduler_run: transitions.run_scheduler(&mut cx.out), node, resources })
     }
 

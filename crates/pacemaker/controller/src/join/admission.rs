@@ -105,6 +105,7 @@ impl Admission {
         let mut attributes = self.reply_attributes(offer);
         attributes.push(HAS_STATE.attribute(&self.has_state));
         attributes.extend(evidence::describe(cx));
+        attributes.extend(cx.tenures.describe(env));
         let route = Route { task: "join_request", to: "dc", from: "crmd", host: Some(dc) };
         cx.out.send(
             env,
@@ -160,6 +161,7 @@ pub(crate) fn announce(cx: &mut Context, env: &Env<'_>, has_stalled: bool) {
     let mut attributes = Vec::new();
     if has_stalled {
         attributes.push(STALLED.attribute());
+        attributes.extend(cx.tenures.describe(env));
     }
     let route = Route { task: "join_announce", to: "dc", from: "crmd", host: None };
     cx.out.send(env, "do_cl_join_query", route, None, &attributes);

@@ -56,6 +56,9 @@ impl Pacemaker {
                 self.purge_attributes(&node);
                 self.with_remotes(|_, cx| crate::remote_nodes::announce(cx, &node, false));
             }
+            Effect::Announce(resources) => {
+                self.shared.outbox.push(Output::Announce(self.shared.virtual_ips.addresses_of(&resources)))
+            }
             Effect::StillRuns(resources) => self.leave_behind(&resources),
             Effect::SelfFence => {
                 self.shared.log.error(

@@ -187,6 +187,7 @@ impl Pacemaker {
         }
         match group {
             Group::Controller => {
+                self.shared.controller.tenures().cover_plain_addresses(self.short_timeouts.is_wanted());
                 events::note_members(&mut self.shared, members);
                 if self
                     .shared
@@ -305,6 +306,7 @@ impl Pacemaker {
 
     /// Most changes of the network leave all interfaces up, and need no message.
     fn handle_interfaces_down(&mut self, now: Now, names: Option<&str>) {
+        self.shared.controller.tenures().set_interface_down(names.is_some(), now.ms);
         if names.is_some()
             || self.attrd.has_entry(&self.shared.identity.name, base::INTERFACES_DOWN_ATTRIBUTE)
         {

@@ -245,6 +245,7 @@ pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
         }
         Output::Run { call_id, operation } => of_operation(*call_id, operation, secrets),
         Output::Kill { call_id } => format!("end operation {call_id}"),
+        Output::Announce(addresses) => format!("announce {addresses:?}"),
         Output::StatAgent(agent) => format!("look at the file of {}", agent.kind),
         Output::Remember { resource, start: Some(_) } => format!("remember what {resource} is started with"),
         Output::Remember { resource, start: None } => format!("forget what {resource} was started with"),

@@ -10,6 +10,10 @@ pub const STALLED: Flag = Flag::new("relevo-stood-still", "true");
 pub const CLUSTER_FEATURE_SET: Field<String> = Field::new("relevo_feature_set");
 /// In a join request: whether the node has its history and transient attributes.
 pub const HAS_STATE: Field<bool> = Field::new("relevo_has_state");
+/// In a join request or announcement: how long the node has served each address resource, in ms.
+pub const TENURES: Field<Vec<(String, u64)>> = Field::new("relevo_tenures");
+/// In a `noop`: the address resources that the recipient must announce again, because another node has had them too.
+pub const RECLAIM: Field<Vec<String>> = Field::new("relevo_reclaim");
 /// In a join confirmation: the transition keys of the actions that the node has accepted and not finished.
 pub const UNFINISHED: Field<Vec<String>> = Field::new("relevo_unfinished");
 /// In a join confirmation: how long those actions may still take, in ms.

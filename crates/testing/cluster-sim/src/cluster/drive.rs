@@ -272,7 +272,7 @@ impl Cluster {
             Output::SendRemote { link, text } => self.send_to_remote(life, link, Some(text)),
             Output::CloseLink(link) => self.send_to_remote(life, link, None),
             Output::Keep(lost) => self.checks.discarded.push(lost.ours),
-            Output::Alert { .. } => {}
+            Output::Alert { .. } | Output::Announce(_) => {}
             Output::Note(entry) => {
                 if let Some(logs) = &mut self.event_logs {
                     logs.entries.entry(id).or_default().push(entry);

@@ -80,6 +80,7 @@ impl Network {
         let has_route = self.routes.iter().any(|route| {
             let network = route.destination.filter(|_| route.gateway.is_none());
             let as_address = |ip| Address {
+                metric: 0,
                 index: 0,
                 ip,
                 prefix: route.prefix,
@@ -109,6 +110,7 @@ mod tests {
     fn addresses_are_chosen_by_route_interface_and_network() {
         let ip = |text: &str| text.parse::<IpAddr>().unwrap();
         let address = |index, text, prefix, flags| Address {
+            metric: 0,
             index,
             ip: ip(text),
             prefix,
