@@ -115,6 +115,8 @@ def recreate_interface(host: Host) -> None:
     host.unplug()
     host.plug()
     check(host.succeeds(f"ifup --force {host.interface}"), f"{host.interface} does not come up")
+    # keepalived 2.2 would remain a backup for good, even with dynamic_interfaces.
+    host.execute("systemctl try-restart keepalived")
 
 
 @step
