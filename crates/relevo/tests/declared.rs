@@ -51,13 +51,13 @@ fn a_file_is_planned_applied_and_pruned() {
 
     let prune = [&IN_SESSION[..], &["relevo", "apply", "/root/base", "--prune"]].concat();
     let mut session = Session::start(c.lab.command("nodo1", &prune));
-    session.expect("to continue: ");
+    session.expect("to cancel: ");
     c.ok("nodo1", "pcs resource meta extra priority=3");
     assert_eq!(session.send("y\r").expect("extra changed after the plan").finish(), Some(1));
     c.ok("nodo1", "test -e /run/extra");
 
     let mut session = Session::start(c.lab.command("nodo1", &prune));
-    session.expect("CLUSTER_IP restarts").expect("to continue: ");
+    session.expect("CLUSTER_IP restarts").expect("to cancel: ");
     c.ok("nodo1", "pcs node attribute nodo1.example.com rack=2");
     assert_eq!(session.send("y\r").expect("Stopping extra").expect("was applied").finish(), Some(0));
     c.ok("nodo1", "test ! -e /run/extra && relevo export | grep rack=2");
@@ -79,7 +79,7 @@ fn an_unfinished_prune_restores_the_service() {
     let mut session = Session::start(
         c.lab.command("nodo1", &[&IN_SESSION[..], &["relevo", "apply", "/root/other"]].concat()),
     );
-    session.expect("to continue: ");
+    session.expect("to cancel: ");
     c.ok("nodo1", "pcs constraint order extra then CLUSTER_IP");
     assert_eq!(session.send("y\r").expect("CLUSTER_IP restarts").finish(), Some(1));
 
