@@ -154,18 +154,21 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
             disk: form.optional("disk"),
             watchdog: false,
         })),
-        name @ ("vip" | "vip-setup" | "vip-update") => {
-            Operation::Cluster(C::AddVirtualIp(Box::new(vip::Request {
-                addresses: text("ip").split_whitespace().map(str::to_string).collect(),
-                id: (name == "vip-update").then(|| text("resource")),
-                nodes: if name == "vip-setup" { form.list("hosts") } else { Vec::new() },
-                service: form.optional("service"),
-                checks: form.optional("check").into_iter().collect(),
-                gateway: form.optional("gateway"),
-                prefer: form.optional("prefer"),
-                ..Default::default()
-            })))
-        }
+        "vip-setup" => Operation::Cluster(C::AddVirtualIp(Box::new(vip::Request {
+            addresses: text("ip").split_whitespace().map(str::to_string).collect(),
+            nodes: form.list("hosts"),
+            checks: form.optional("check").into_iter().collect(),
+            ..Default::default()
+        }))),
+        name @ ("vip" | "vip-update") => Operation::Cluster(C::AddVirtualIp(Box::new(vip::Request {
+            addresses: text("ip").split_whitespace().map(str::to_string).collect(),
+            id: (name == "vip-update").then(|| text("resource")),
+            service: form.optional("service"),
+            checks: form.optional("check").into_iter().collect(),
+            gateway: form.optional("gateway"),
+            prefer: form.optional("prefer"),
+            ..Default::default()
+        }))),
         "property" => Operation::SetProperties(pair()),
         "silence" => Operation::SilenceWarning(text("warning")),
         "unsilence" => Operation::UnsilenceWarning(text("warning")),
