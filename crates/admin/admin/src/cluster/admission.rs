@@ -27,6 +27,10 @@ reports! {
             "{node} was not added, and the cluster is as it was. Check that the nodes reach each other on Corosync's UDP ports. \
              If its name is a loopback address in its /etc/hosts, give its address with addr="
         ),
+        NotStopped { node: String } = Other(
+            "{node} may have joined and could not be stopped, so it stays in the cluster and its vote counts. Repair it, or \
+             power it off and run 'pcs cluster node remove {node} --skip-offline'"
+        ),
         NotUndone { node: String } = Other(
             "{node} was not added, but some nodes may still count its vote. Run 'pcs cluster node remove {node} --skip-offline' \
              if corosync.conf lists it, and otherwise 'pcs cluster sync' and 'pcs cluster reload corosync'"
@@ -73,7 +77,9 @@ pub(super) struct Admission<'a> {
 
 impl Admission<'_> {
     pub fn run(&self, env: &mut Env<'_>, startup: Startup) -> Result<(), Error> {
-        let Err(error) = self.admit(env, startup) else {
+        let configured = self.configure(env);
+        let may_run = configured.is_ok() && startup.start;
+        let Err(error) = configured.and_then(|()| self.start(env, startup)) else {
             // The node is a member now and may run resources, so it stays even if this wait ends first.
             return startup::wait_for(env, slice::from_ref(self.host), startup.wait);
         };
@@ -83,19 +89,25 @@ impl Admission<'_> {
         env.fail(reports.filter(|report| !matches!(report.kind(), Some(RemoteReport::Incomplete { .. }))));
         env.info(ProcedureReport::Undoing);
 
+        // The node stops first, because its removal tells the others that it runs nothing.
+        let is_stopped = attempt(env, |env| destroy::wipe(env, slice::from_ref(self.host)));
         let node = self.host.name.clone();
-        if self.undo(env) {
+        if may_run && !is_stopped {
+            Err(Error::failed(AdmissionReport::NotStopped { node }))
+        } else if self.undo(env) {
             Err(Error::failed(AdmissionReport::Undone { node }))
         } else {
             Err(Error::failed(AdmissionReport::NotUndone { node }))
         }
     }
 
-    fn admit(&self, env: &mut Env<'_>, startup: Startup) -> Result<(), Error> {
+    fn configure(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        conf::distribute(env, self.after, &[self.members, slice::from_ref(self.host)].concat())?;
+        self.reload(env)
+    }
+
+    fn start(&self, env: &mut Env<'_>, startup: Startup) -> Result<(), Error> {
         let new = slice::from_ref(self.host);
-        let all = [self.members, new].concat();
-        conf::distribute(env, self.after, &all)?;
-        self.reload(env)?;
         Startup { wait: Wait::No, ..startup }.run(env, new)?;
         if !startup.start || dry_run::is_on() {
             return Ok(());
@@ -106,7 +118,7 @@ impl Admission<'_> {
         let timeout_s = JOIN_TIMEOUT_S + token_ms / 1_000 * JOIN_TOKEN_TIMEOUTS;
         let joined = procedure::wait(env, timeout_s, 0, |env| self.require_joined(env));
         if joined.is_err() {
-            firewall::advise(env, &all, self.after)?;
+            firewall::advise(env, &[self.members, new].concat(), self.after)?;
         }
         joined
     }
@@ -127,9 +139,6 @@ impl Admission<'_> {
 
     /// Returns whether the members have their earlier configuration again.
     fn undo(&self, env: &mut Env<'_>) -> bool {
-        // The node stops first, so that it cannot join while the others forget it.
-        attempt(env, |env| destroy::wipe(env, slice::from_ref(self.host)));
-
         let is_distributed = attempt(env, |env| conf::distribute(env, self.before, self.members));
         let is_reloaded = attempt(env, |env| self.reload(env));
         attempt(env, |env| {
