@@ -168,7 +168,10 @@ impl Ssh {
         let login = match sudo_login::run(&mut self.command(host, "true", Prompts::Never), "") {
             Ok(_) => None,
             Err(refusal) => {
-                Some(SudoLogin::open(Administrator::of_process().ok_or(refusal)?, address, prompts)?)
+                // A key that root's ssh has refused is good only if the user has accepted it before.
+                let needs_known_key = refusal.contains("Host key verification failed");
+                let user = Administrator::of_process().ok_or(refusal)?;
+                Some(SudoLogin::open(user, address, prompts, needs_known_key)?)
             }
         };
         logins().insert(address.into(), login);

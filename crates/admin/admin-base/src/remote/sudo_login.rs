@@ -41,7 +41,12 @@ pub(super) struct SudoLogin {
 impl SudoLogin {
     /// Logs in, and returns the message of ssh or sudo if that fails. `prompts` applies to ssh; the password of sudo is asked
     /// for at any terminal.
-    pub fn open(user: Administrator, address: &str, prompts: Prompts) -> Result<SudoLogin, String> {
+    pub fn open(
+        user: Administrator,
+        address: &str,
+        prompts: Prompts,
+        needs_known_key: bool,
+    ) -> Result<SudoLogin, String> {
         let mut login = SudoLogin {
             user,
             address: address.into(),
@@ -50,7 +55,8 @@ impl SudoLogin {
             shared_connection: None,
         };
         let settings = run(login.client().args(["-G", "--", address]), "")?;
-        login.options.push(format!("-oStrictHostKeyChecking={}", host_key_policy(&settings)));
+        let policy = if needs_known_key { "yes" } else { host_key_policy(&settings) };
+        login.options.push(format!("-oStrictHostKeyChecking={policy}"));
 
         let is_terminal = std::io::stdin().is_terminal();
         if let Err(refusal) = run(&mut login.unprivileged("true"), "") {
