@@ -301,6 +301,10 @@ impl Runner {
             return Some(finish);
         }
 
+        if has_nothing_to_stop(&operation) {
+            return Some(Finish::new(FinishStatus::Done, 0, String::new()));
+        }
+
         let call_id = call.call_id;
         let held = (self.directory.is_some() && !only_reads(&operation)).then(|| call.clone());
         let mut spawn = match spawn {
@@ -526,9 +530,6 @@ fn finish(operation: &Operation, exit: &AgentExit, is_init_script: bool) -> Fini
             return Finish::new(FinishStatus::Error, 1, reason);
         }
     };
-    if rc != 0 && has_nothing_to_stop(operation) {
-        return Finish::new(FinishStatus::Done, 0, String::new());
-    }
 
     let is_status = matches!(operation.task, Task::Monitor | Task::Status);
     let rc = if is_init_script { lsb_result(is_status, rc) } else { ocf_result(rc) };
