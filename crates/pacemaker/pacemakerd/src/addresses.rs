@@ -21,8 +21,9 @@ const SETTLE_MS: u64 = 200;
 /// the failure, as it does upstream.
 #[derive(Debug, Default)]
 pub struct Vanished {
-    /// The addresses that were last seen outside the node's own networks, each with the name of its interface.
-    standalone: BTreeMap<IpAddr, String>,
+    /// The addresses that were last seen outside the node's own networks, each with the name of its interface and the number
+    /// of own addresses there. A start may depend on a route that returns with those.
+    standalone: BTreeMap<IpAddr, (String, usize)>,
 }
 
 impl Vanished {
@@ -34,6 +35,7 @@ impl Vanished {
     ) -> BTreeSet<IpAddr> {
         let own: Vec<&Address> = addresses.iter().filter(|address| !held.contains(&address.ip)).collect();
         let network = |ip| agents::ipaddr2::choose(ip, links, own.iter().copied()).map(|(link, _)| link);
+        let own_count = |link: &Link| own.iter().filter(|address| address.index == link.index).count();
         self.standalone.retain(|ip, _| held.contains(ip));
 
         let mut missing = held.clone();
@@ -46,12 +48,14 @@ impl Vanished {
             missing.remove(&address.ip);
             match network(address.ip) {
                 Some(_) => self.standalone.remove(&address.ip),
-                None => self.standalone.insert(address.ip, link.name.clone()),
+                None => self.standalone.insert(address.ip, (link.name.clone(), own_count(link))),
             };
         }
 
         missing.retain(|ip| {
-            let former = links.iter().find(|link| self.standalone.get(ip) == Some(&link.name));
+            let former = self.standalone.get(ip).and_then(|(name, count)| {
+                links.iter().find(|link| link.name == *name && own_count(link) >= *count)
+            });
             former.or_else(|| network(*ip)).is_some_and(Link::is_up)
         });
         missing
@@ -179,6 +183,15 @@ mod tests {
         assert!(!is_due(&mut vanished, 3, &[VIP]));
         assert!(vanished.compare(&[VIP].into(), &[], &[]).is_empty());
         assert!(is_due(&mut vanished, 4, &[]));
+    }
+
+    #[test]
+    fn an_address_in_a_routed_network_waits_for_the_own_address() {
+        let elsewhere = IpAddr::from([10, 2, 0, 1]);
+        let mut vanished = Vanished::default();
+        assert!(!is_due(&mut vanished, 3, &[elsewhere, VIP]));
+        assert!(!is_due(&mut vanished, 3, &[]));
+        assert!(is_due(&mut vanished, 3, &[elsewhere]));
     }
 
     #[test]

@@ -136,9 +136,12 @@ fn is_network_of(config: &Config, own: &Address) -> bool {
 
 /// The network that the node reaches without a gateway. It may have no address with that prefix, as with DHCPv6.
 fn routed_network(kernel: &mut Rtnl, config: &Config, named: Option<&Link>) -> Option<Address> {
-    // An address that the node has is routed locally, so an adjacent one stands in for it.
-    let mut targets = (0..4).map(|bits| adjacent(config.ip, bits));
-    let route = targets.find_map(|ip| kernel.route_to(ip, named.map(|link| link.index)).ok()?)?;
+    // An address that the node has is routed locally, and so may be its neighbours. Ever more distant ones stand in for it.
+    let longest = if config.ip.is_ipv6() { 128 } else { 32 };
+    let route = [0, 1, 2, 3, 4, 8, 16, 32, 64, 128]
+        .into_iter()
+        .filter_map(|bits| kernel.route_to(adjacent(config.ip, bits), named.map(|link| link.index)).ok()?)
+        .find(|route| route.prefix < longest)?;
 
     let network = Address {
         index: route.index,
