@@ -242,7 +242,9 @@ fn failover_obstacle(
 ) -> Option<simulate::why::Reason> {
     let id = problem.resource.as_ref().filter(|_| problem.reason == Reason::NoFailover)?;
     let service = health.primitives.get(id).filter(|it| !it.is_promotable)?;
-    simulate::why::obstacle(&trials.without(service.place.nodes.first()?)?.schedule, id)
+    let trial = trials.without(service.place.nodes.first()?)?;
+    // The trial has removed the holder, so a statement about every node would be untrue.
+    simulate::why::obstacle(&trial.schedule, id).filter(|it| !matches!(it.kind, ReasonKind::AllNodes(_)))
 }
 
 /// The remedy for a problem that neither the scheduler nor a warning explains.
