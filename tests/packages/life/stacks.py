@@ -11,7 +11,8 @@ from .hosts import NETWORK, Host, Site
 ADDRESS = f"{NETWORK}.10"
 CHECK = "http://localhost/health"
 GUIDE = Path(__file__).resolve().parents[3] / "docs/how-to/virtual-ip.md"
-READY_TIMEOUT_S = 60
+# After several interruptions, a link counts as lossy until it has worked for a minute.
+READY_TIMEOUT_S = 90
 
 
 def from_guide(start: str) -> str:
