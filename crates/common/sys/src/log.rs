@@ -6,15 +6,13 @@ use std::os::unix::net::UnixDatagram;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The capacity of a writer's queue. Further lines are dropped.
 const QUEUED_MAX: usize = 8192;
 /// The writer pauses this long when its queue is empty, so that the lines of a burst need not wake it.
 const PAUSE: Duration = Duration::from_millis(1);
 const SYSLOG_SOCKET: &str = "/dev/log";
-/// How long a line waits for room in the queue of the syslog daemon.
-const SYSLOG_WAIT: Duration = Duration::from_millis(50);
 pub const FACILITY_DAEMON: u8 = 3;
 
 /// One message, in the format of each destination that is to get it.
@@ -37,6 +35,8 @@ pub fn syslog_message(facility: u8, severity: u8, program: &str, text: &str) -> 
 pub struct Destinations {
     file: Option<Box<dyn Write + Send>>,
     syslog: Option<UnixDatagram>,
+    /// Otherwise a line is lost if the queue of the syslog daemon is full.
+    waits_for_syslog: bool,
 }
 
 impl Destinations {
@@ -62,15 +62,11 @@ impl Destinations {
             Some(socket) => socket,
             None => {
                 let socket = UnixDatagram::unbound()?;
-                socket.set_write_timeout(Some(SYSLOG_WAIT))?;
-                socket.set_nonblocking(true)?;
+                socket.set_nonblocking(!self.waits_for_syslog)?;
                 self.syslog.insert(socket)
             }
         };
-
-        // A line waits only if the previous one was taken. A burst then loses nothing, and a hung daemon costs one wait.
-        let has_failed = socket.send_to(message.as_bytes(), SYSLOG_SOCKET).is_err();
-        socket.set_nonblocking(has_failed)
+        socket.send_to(message.as_bytes(), SYSLOG_SOCKET).map(drop)
     }
 }
 
@@ -101,50 +97,73 @@ impl<Open: Fn() -> io::Result<File>> Write for LazyFile<Open> {
 
 type Job = Box<dyn FnOnce(&mut Destinations) + Send>;
 
-/// Writes on a separate thread, so that a daemon never waits for a disk.
+/// Writes on separate threads, so that a daemon waits neither for its disk nor for syslog, and neither delays the other.
 #[derive(Debug, Clone)]
 pub struct Writer {
-    jobs: Sender<Job>,
-    /// The number of queued jobs. A bounded channel would allocate memory for all of them in advance.
-    queued: Arc<AtomicUsize>,
+    files: Queue,
+    syslog: Queue,
 }
 
 impl Writer {
     pub fn start() -> Writer {
         // Determining the time zone reads a file, which formatting a line must not do.
         crate::clock::zone();
-
-        let (jobs, receiver) = channel();
-        let queued = Arc::new(AtomicUsize::new(0));
-        let counter = Arc::clone(&queued);
-        let thread = std::thread::Builder::new().name("logger".to_owned());
-        if let Err(error) = thread.spawn(move || serve(&receiver, &counter)) {
-            crate::errln!("Nothing will be logged, because no thread can be started: {error}");
-        }
-        Writer { jobs, queued }
+        Writer { files: Queue::start("logger"), syslog: Queue::start("syslog") }
     }
 
-    /// Runs a job on the writer's thread, after the queued lines. Returns false if the queue is full.
+    /// Runs a job on the thread that writes the file, after the queued lines. Returns false if the queue is full.
     pub fn run(&self, job: impl FnOnce(&mut Destinations) + Send + 'static) -> bool {
-        let reserve = |count| (count < QUEUED_MAX).then_some(count + 1);
-        self.queued.fetch_update(Relaxed, Relaxed, reserve).is_ok() && self.jobs.send(Box::new(job)).is_ok()
+        self.files.run(job)
     }
 
-    /// Returns false if the line is dropped.
-    pub fn write(&self, line: Line) -> bool {
-        self.run(move |destinations| destinations.write(&line))
+    /// Returns false if a destination will not get the line.
+    pub fn write(&self, mut line: Line) -> bool {
+        let mut is_queued = true;
+        if let Some(message) = line.syslog.take() {
+            is_queued = self.syslog.run(move |destinations| drop(destinations.send_to_syslog(&message)));
+        }
+        self.files.run(move |destinations| destinations.write(&line)) && is_queued
     }
 
     /// Waits until the queued lines are written. The limit lets a daemon exit although its disk hangs.
     pub fn flush(&self, limit: Duration) {
-        let (receipt, written) = channel::<()>();
-        self.run(move |_| drop(receipt));
-        let _ = written.recv_timeout(limit);
+        let began = Instant::now();
+        for queue in [&self.files, &self.syslog] {
+            let (receipt, written) = channel::<()>();
+            queue.run(move |_| drop(receipt));
+            let _ = written.recv_timeout(limit.saturating_sub(began.elapsed()));
+        }
+    }
+}
+
+/// The jobs of one thread.
+#[derive(Debug, Clone)]
+struct Queue {
+    jobs: Sender<Job>,
+    /// The number of queued jobs. A bounded channel would allocate memory for all of them in advance.
+    queued: Arc<AtomicUsize>,
+}
+
+impl Queue {
+    fn start(name: &str) -> Queue {
+        let (jobs, receiver) = channel();
+        let queued = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&queued);
+        let thread = std::thread::Builder::new().name(name.to_owned());
+        if let Err(error) = thread.spawn(move || serve(&receiver, &counter)) {
+            crate::errln!("Nothing will be logged, because no thread can be started: {error}");
+        }
+        Queue { jobs, queued }
+    }
+
+    fn run(&self, job: impl FnOnce(&mut Destinations) + Send + 'static) -> bool {
+        let reserve = |count| (count < QUEUED_MAX).then_some(count + 1);
+        self.queued.fetch_update(Relaxed, Relaxed, reserve).is_ok() && self.jobs.send(Box::new(job)).is_ok()
     }
 }
 
 fn serve(jobs: &Receiver<Job>, queued: &AtomicUsize) {
-    let mut destinations = Destinations::default();
+    let mut destinations = Destinations { waits_for_syslog: true, ..Destinations::default() };
     for job in jobs {
         job(&mut destinations);
         if queued.fetch_sub(1, Relaxed) == 1 {
@@ -156,6 +175,20 @@ fn serve(jobs: &Receiver<Job>, queued: &AtomicUsize) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_hung_syslog_does_not_delay_the_file() {
+        let writer = Writer::start();
+        writer.syslog.run(|_| std::thread::sleep(Duration::MAX));
+        let (reader, file) = io::pipe().unwrap();
+        writer.run(|destinations| destinations.set_file(file));
+
+        assert!(writer.write(Line { file: Some("end".into()), syslog: Some("end".into()), stderr: None }));
+        writer.run(|destinations| destinations.set_file(io::sink()));
+
+        assert_eq!(io::read_to_string(reader).unwrap(), "end");
+        assert_eq!(writer.syslog.queued.load(Relaxed), 2, "the line still waits for syslog");
+    }
 
     #[test]
     fn a_hung_destination_costs_lines_and_blocks_nobody() {

@@ -67,7 +67,7 @@ fn parse_command_line(args: &[OsString]) -> Result<CommandLine, UsageError> {
             't' => line.test = true,
             'v' => line.version = true,
             'c' => line.options.config_file = value.into(),
-            // Upstream accepts and ignores the others.
+            // Older versions of Corosync had the others.
             _ => {}
         }
     }
