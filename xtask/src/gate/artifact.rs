@@ -80,6 +80,7 @@ mod tests {
         assert!(Artifact::open(&files).is_err());
 
         std::fs::write(files.join("a.tar.gz"), "").unwrap();
+        std::fs::write(files.join("a.run"), "").unwrap();
         let directory_for = |contents| {
             std::fs::write(files.join("a.rpm"), contents).unwrap();
             Artifact::open(&files).unwrap().directory
