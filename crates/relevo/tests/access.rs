@@ -168,9 +168,11 @@ fn secrets_inside_values_and_private_parameters_are_not_shown() {
     assert!(status == 1 && text.contains("placeholder"), "{text}");
 
     c.ask("login", &format!("-c /run/jar -d username=hacluster -d password={PASSWORD}"));
-    for view in ["manage", "manage/resource?id=db", "manage/checkpoints"] {
+    for view in ["manage", "manage/event-log", "manage/resource?id=db", "manage/checkpoints"] {
         let (code, page) = c.ask(view, "-b /run/jar");
-        assert!(code == "200" && page.contains("licence") && !page.contains("Hush"), "{view:?}\n{page}");
+        assert!(code == "200" && !page.contains("Hush"), "{view:?}\n{page}");
+        // The overview omits changes of the configuration.
+        assert_eq!(page.contains("licence"), view != "manage", "{view:?}\n{page}");
     }
 }
 
