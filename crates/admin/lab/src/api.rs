@@ -121,7 +121,11 @@ impl Lab {
         }
         let _ = keeper.wait();
         let reason = std::fs::read_to_string(self.layout.keeper_log()).unwrap_or_default();
-        Err(Error::Failed(reason.trim().trim_start_matches("relevo lab: ").to_owned()))
+        let reason = reason.trim().trim_start_matches("relevo lab: ");
+        if said.trim() == crate::restriction::ANSWER {
+            return Err(Error::Failed(format!("{reason}\n{}", crate::restriction::remedy())));
+        }
+        Err(Error::Failed(reason.to_owned()))
     }
 
     /// Where the lab keeps its files.

@@ -5,6 +5,7 @@ use crate::control::{self, Answer};
 use crate::error::{Context, Error, Result};
 use crate::files::{Accounts, HostFiles};
 use crate::layout::{Host, Layout, Plan};
+use crate::restriction;
 use crate::strip::Strips;
 use std::collections::BTreeMap;
 use std::io::{PipeReader, PipeWriter};
@@ -90,19 +91,15 @@ fn enter_namespaces() -> Result<Accounts> {
     let accounts = if uid == 0 { Accounts::All } else { Accounts::OneUser };
 
     // Each kind of restriction refuses another of these steps.
-    let refused = |step: &str| {
-        format!(
-            "this machine does not permit the namespaces of a lab. Run as root; a container must be privileged. To permit them \
-             for all users, set kernel.apparmor_restrict_unprivileged_userns=0 (Ubuntu) or kernel.unprivileged_userns_clone=1 \
-             with sysctl. Cannot {step}"
-        )
+    let enter = || {
+        if accounts == Accounts::OneUser {
+            namespace::unshare(Kinds::USER).context(|| "cannot create a user namespace".into())?;
+            namespace::map_single_user(uid, gid).context(|| "cannot map the user".into())?;
+        }
+        namespace::unshare(Kinds::NET.and(Kinds::MOUNT)).context(|| "cannot create namespaces".into())?;
+        namespace::make_mounts_private().context(|| "cannot make mounts private".into())
     };
-    if accounts == Accounts::OneUser {
-        namespace::unshare(Kinds::USER).context(|| refused("create a user namespace"))?;
-        namespace::map_single_user(uid, gid).context(|| refused("map the user"))?;
-    }
-    namespace::unshare(Kinds::NET.and(Kinds::MOUNT)).context(|| refused("create namespaces"))?;
-    namespace::make_mounts_private().context(|| refused("make mounts private"))?;
+    enter().inspect_err(|_| sys::outln!("{}", restriction::ANSWER))?;
 
     namespace::become_subreaper().context(|| "cannot adopt processes".into())?;
     Ok(accounts)

@@ -20,6 +20,7 @@ mod inside;
 mod keeper;
 mod layout;
 mod ping;
+mod restriction;
 mod services;
 mod strip;
 mod supervisor;
