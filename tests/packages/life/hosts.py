@@ -31,7 +31,7 @@ COMMAND_TIMEOUT_S = 400
 BOOT_TIMEOUT_S = 120
 # The exit status with which systemd-nspawn asks to be started again.
 REBOOT = 133
-PROMPT = re.compile(rb"(?i)(password[^\n]*: |type 'yes'[^\n]*: )$")
+PROMPT = re.compile(rb"(?i)(password[^\n]*: |type 'yes'[^\n]*: |\(yes/no[^\n]*\? )$")
 SITE = """server {
     listen 80;
     keepalive_requests 1000000;

@@ -79,6 +79,9 @@ pub(super) enum Failure {
     Unsupported,
 }
 
+/// What ssh prints for an unknown or changed host key.
+pub(super) const KEY_REFUSED: &str = "Host key verification failed";
+
 /// The results of [`Ssh::log_in`] by address, so that a process asks for each password once. `None` is root's own login.
 fn logins() -> MutexGuard<'static, BTreeMap<String, Option<SudoLogin>>> {
     static LOGINS: Mutex<BTreeMap<String, Option<SudoLogin>>> = Mutex::new(BTreeMap::new());
@@ -169,7 +172,7 @@ impl Ssh {
             Ok(_) => None,
             Err(refusal) => {
                 // A key that root's ssh has refused is good only if the user has accepted it before.
-                let needs_known_key = refusal.contains("Host key verification failed");
+                let needs_known_key = refusal.contains(KEY_REFUSED);
                 let user = Administrator::of_process().ok_or(refusal)?;
                 Some(SudoLogin::open(user, address, prompts, needs_known_key)?)
             }

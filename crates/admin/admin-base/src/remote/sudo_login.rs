@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 
 use base::shell::quote;
 
-use super::ssh::{CLIENT_OPTIONS, Prompts, host_key_policy};
+use super::ssh::{CLIENT_OPTIONS, KEY_REFUSED, Prompts, host_key_policy};
 
 /// What the other host prints once a shared connection is open.
 const CONNECTED: &str = "relevo-connected";
@@ -54,13 +54,19 @@ impl SudoLogin {
             sudo_password: None,
             shared_connection: None,
         };
-        let settings = run(login.client().args(["-G", "--", address]), "")?;
-        let policy = if needs_known_key { "yes" } else { host_key_policy(&settings) };
-        login.options.push(format!("-oStrictHostKeyChecking={policy}"));
 
+        // At a terminal, a password may follow, so ssh asks about an unknown key as the user has configured it.
         let is_terminal = std::io::stdin().is_terminal();
+        if needs_known_key || !is_terminal {
+            let settings = run(login.client().args(["-G", "--", address]), "")?;
+            let policy = if needs_known_key { "yes" } else { host_key_policy(&settings) };
+            login.options.push(format!("-oStrictHostKeyChecking={policy}"));
+        }
+
         if let Err(refusal) = run(&mut login.unprivileged("true"), "") {
-            let may_ask = is_terminal && prompts == Prompts::Allowed && refusal.contains("Permission denied");
+            let lacks_password = prompts == Prompts::Allowed && refusal.contains("Permission denied");
+            let lacks_key = !needs_known_key && refusal.contains(KEY_REFUSED);
+            let may_ask = is_terminal && (lacks_password || lacks_key);
             if !may_ask || !login.share_connection() {
                 return Err(refusal);
             }
@@ -91,7 +97,7 @@ impl SudoLogin {
         command
     }
 
-    /// Lets ssh ask for a password or a passphrase, once for all commands. Returns whether the login has succeeded.
+    /// Lets ssh ask about the host key, and for a password or a passphrase, once for all commands. Returns whether the login has succeeded.
     fn share_connection(&mut self) -> bool {
         self.options.push(format!("-oControlPath=~/.ssh/relevo-{}-%h", std::process::id()));
         let mut command = self.client();
