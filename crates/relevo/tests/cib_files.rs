@@ -1,7 +1,6 @@
 //! Commands on CIB files: shadow CIBs, all file formats, and invalid input.
 
 use std::io::Write;
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_relevo");
@@ -11,13 +10,7 @@ const CIB: &str = "<cib validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=
     <resources/><constraints/></configuration><status/></cib>";
 
 /// A directory with a configuration, `cib.xml`, and the shadow CIBs of it.
-struct Desk(PathBuf);
-
-impl Drop for Desk {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
-}
+struct Desk(tempfile::TempDir);
 
 struct Answer {
     status: i32,
@@ -26,15 +19,14 @@ struct Answer {
 }
 
 impl Desk {
-    fn new(name: &str) -> Desk {
-        let desk = Desk(std::env::temp_dir().join(format!("relevo-copies-{name}-{}", std::process::id())));
-        std::fs::create_dir_all(&desk.0).unwrap();
-        std::fs::write(desk.0.join("cib.xml"), CIB).unwrap();
+    fn new() -> Desk {
+        let desk = Desk(tempfile::tempdir().unwrap());
+        std::fs::write(desk.0.path().join("cib.xml"), CIB).unwrap();
         desk
     }
 
     fn text(&self, file: &str) -> String {
-        std::fs::read_to_string(self.0.join(file)).unwrap()
+        std::fs::read_to_string(self.0.path().join(file)).unwrap()
     }
 
     /// Runs a command; `shadow` names the shadow CIB that it is to work on.
@@ -42,10 +34,10 @@ impl Desk {
         let mut command = Command::new(PROGRAM);
         command
             .args(words)
-            .current_dir(&self.0)
+            .current_dir(self.0.path())
             .env("LC_ALL", "C")
-            .env("CIB_file", self.0.join("cib.xml"))
-            .env("CIB_shadow_dir", &self.0)
+            .env("CIB_file", self.0.path().join("cib.xml"))
+            .env("CIB_shadow_dir", self.0.path())
             .env_remove("CIB_shadow")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -72,9 +64,9 @@ impl Desk {
 
 #[test]
 fn every_tool_uses_only_the_shadow_cib() {
-    let desk = Desk::new("shadow");
+    let desk = Desk::new();
     desk.ok(None, "crm_shadow --batch --create t");
-    std::fs::write(desk.0.join("node.xml"), "<node id='2' uname='n2' description='second'/>").unwrap();
+    std::fs::write(desk.0.path().join("node.xml"), "<node id='2' uname='n2' description='second'/>").unwrap();
     for line in [
         "pcs resource create A ocf:pacemaker:Dummy",
         "crm configure primitive B ocf:pacemaker:Dummy",
@@ -103,7 +95,7 @@ fn every_tool_uses_only_the_shadow_cib() {
 
 #[test]
 fn crm_keeps_changes_with_their_shadow_cib() {
-    let desk = Desk::new("crm");
+    let desk = Desk::new();
     let script = "cib new trial\nconfigure property stop-all-resources=true\ncib use live\nresource status\n";
     desk.run(None, &["crm"], script);
     assert_eq!(desk.text("cib.xml"), CIB);
@@ -112,7 +104,7 @@ fn crm_keeps_changes_with_their_shadow_cib() {
     desk.ok(Some("second"), "crm configure property maintenance-mode=true");
     desk.ok(Some("second"), "crm configure cib commit");
     assert!(desk.text("cib.xml").contains("maintenance-mode"));
-    std::fs::write(desk.0.join("cib.xml"), CIB).unwrap();
+    std::fs::write(desk.0.path().join("cib.xml"), CIB).unwrap();
     // A shadow CIB selected by a single command is active only for that command.
     let told = |shadow, place| desk.run(shadow, &["crm", "cib", "use", place], "").err;
     assert!(told(None, "trial").contains("export CIB_shadow=trial"));
@@ -125,7 +117,7 @@ fn crm_keeps_changes_with_their_shadow_cib() {
 
 #[test]
 fn a_script_on_standard_input_is_atomic() {
-    let desk = Desk::new("script");
+    let desk = Desk::new();
     let good = "primitive vip1 ocf:pacemaker:Dummy \\\n  params fake=\"say \\\"hi\\\"\"\ncommit\n";
     assert_eq!(desk.run(None, &["crm", "configure"], good).status, 0);
     assert!(desk.text("cib.xml").contains("value=\"say &quot;hi&quot;\""));
@@ -138,14 +130,14 @@ fn a_script_on_standard_input_is_atomic() {
     assert!(desk.text("cib.xml").contains("<meta_attributes id=\"rsc-options\">"));
     // The output can be loaded again.
     let shown = desk.ok(None, "crm configure show");
-    std::fs::write(desk.0.join("all.crm"), &shown).unwrap();
+    std::fs::write(desk.0.path().join("all.crm"), &shown).unwrap();
     desk.ok(None, "crm configure load replace all.crm");
     assert_eq!(desk.ok(None, "crm configure show"), shown);
 }
 
 #[test]
 fn resources_that_move_are_still_there() {
-    let desk = Desk::new("moved");
+    let desk = Desk::new();
     for id in ["A", "B", "C"] {
         desk.ok(None, &format!("pcs resource create {id} ocf:pacemaker:Dummy --no-default-ops"));
     }
@@ -176,10 +168,10 @@ fn resources_that_move_are_still_there() {
 /// In a set whose rule does not match, the new value would have no effect.
 #[test]
 fn a_new_attribute_goes_into_the_usual_set() {
-    let desk = Desk::new("sets");
+    let desk = Desk::new();
     let ruled = "<crm_config><cluster_property_set id='past'><rule id='r' score='0'>\
         <date_expression id='d' operation='lt' end='2001-01-01'/></rule></cluster_property_set></crm_config>";
-    std::fs::write(desk.0.join("cib.xml"), CIB.replace("<crm_config/>", ruled)).unwrap();
+    std::fs::write(desk.0.path().join("cib.xml"), CIB.replace("<crm_config/>", ruled)).unwrap();
     desk.ok(None, "crm_attribute --name maintenance-mode --update true");
     let set = desk.ok(None, "cibadmin --query --xpath //cluster_property_set[nvpair]");
     assert!(set.contains("id=\"cib-bootstrap-options\""), "{set}");
@@ -187,7 +179,7 @@ fn a_new_attribute_goes_into_the_usual_set() {
 
 #[test]
 fn a_difference_is_taken_from_standard_input() {
-    let desk = Desk::new("diff");
+    let desk = Desk::new();
     let new =
         CIB.replace("<resources/>", "<resources><primitive id=\"A\" class=\"lsb\" type=\"x\"/></resources>");
     let diff = desk.run(None, &["crm_diff", "-u", "-o", "cib.xml", "-n", "-"], &new);
@@ -198,12 +190,12 @@ fn a_difference_is_taken_from_standard_input() {
 
 #[test]
 fn files_are_read_in_the_encoding_that_they_name() {
-    let desk = Desk::new("latin1");
+    let desk = Desk::new();
     let text = CIB.replace("uname=\"n1\"", "uname=\"n1\" description=\"Sala de m\u{e1}quinas\"");
     let mut bytes = b"<?xml version=\"1.0\" encoding=\"ISO-8859-1\"?>\n".to_vec();
     // The first 256 characters are Latin-1.
     bytes.extend(text.chars().map(|c| u8::try_from(u32::from(c)).unwrap()));
-    std::fs::write(desk.0.join("cib.xml"), bytes).unwrap();
+    std::fs::write(desk.0.path().join("cib.xml"), bytes).unwrap();
     desk.ok(None, "crm_simulate -S -x cib.xml");
     desk.ok(None, "crm_mon -1");
     desk.ok(None, "pcs -f cib.xml property");
@@ -212,7 +204,7 @@ fn files_are_read_in_the_encoding_that_they_name() {
 
 #[test]
 fn versions_are_those_that_scripts_compare() {
-    let desk = Desk::new("versions");
+    let desk = Desk::new();
     for program in ["pcs", "pcsd"] {
         assert!(desk.ok(None, &format!("{program} --version")).starts_with("0.12."), "{program}");
         let full = desk.ok(None, &format!("{program} --version --full"));
@@ -226,7 +218,7 @@ fn versions_are_those_that_scripts_compare() {
 
 #[test]
 fn options_of_agents_and_of_older_versions_are_understood() {
-    let desk = Desk::new("options");
+    let desk = Desk::new();
     desk.ok(None, "crm_attribute --attr-name a --attr-value 1");
     assert_eq!(desk.ok(None, "crm_attribute -n a -G -Q"), "1\n");
     desk.ok(None, "crm_attribute -n a -v value++");
@@ -247,7 +239,7 @@ fn options_of_agents_and_of_older_versions_are_understood() {
 /// The digests are those that Pacemaker 2.1.5 prints for the same options.
 #[test]
 fn changed_options_are_found_by_upstream_digests() {
-    let desk = Desk::new("digests");
+    let desk = Desk::new();
     let cib = "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0'><configuration><crm_config/>\
         <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
         <primitive id='P' class='ocf' provider='pacemaker' type='Dummy'><instance_attributes id='P-i'>\
@@ -260,7 +252,7 @@ fn changed_options_are_found_by_upstream_digests() {
         op-status='0' transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' op-digest='x' op-force-restart='  state  ' \
         op-restart-digest='y' op-secure-params='  passwd  ' op-secure-digest='z'/></lrm_resource></lrm_resources></lrm>\
         </node_state></status></cib>";
-    std::fs::write(desk.0.join("cib.xml"), cib).unwrap();
+    std::fs::write(desk.0.path().join("cib.xml"), cib).unwrap();
     assert_eq!(
         desk.ok(None, "crm_resource -r P --digests -N n1"),
         "391af06f92fe7aa9a04286fe26e5bb3f (all parameters)\n27c81e008501444ea602e12af8c2ef06 (non-private parameters)\n\
@@ -281,8 +273,8 @@ fn changed_options_are_found_by_upstream_digests() {
 
 #[test]
 fn agents_are_run_outside_the_cluster() {
-    let desk = Desk::new("direct");
-    let state = desk.0.join("state");
+    let desk = Desk::new();
+    let state = desk.0.path().join("state");
     let cib = CIB.replace(
         "<resources/>",
         &format!(
@@ -292,7 +284,7 @@ fn agents_are_run_outside_the_cluster() {
             state.display()
         ),
     );
-    std::fs::write(desk.0.join("cib.xml"), cib).unwrap();
+    std::fs::write(desk.0.path().join("cib.xml"), cib).unwrap();
     let run = |line: &str| desk.run(None, &line.split(' ').collect::<Vec<_>>(), "");
     let answer = run("crm_resource -r T --force-check");
     assert_eq!(
@@ -306,8 +298,8 @@ fn agents_are_run_outside_the_cluster() {
     assert!(xml.contains("<agent-status code=\"0\" message=\"OK\" execution_code=\"0\""), "{xml}");
     assert_eq!(run("crm_resource -r T --force-stop").status, 0);
     assert!(!state.exists());
-    let there = format!("crm_resource -r T --force-start state={}/other", desk.0.display());
-    assert_eq!((run(&there).status, desk.0.join("other").exists()), (0, true));
+    let there = format!("crm_resource -r T --force-start state={}/other", desk.0.path().display());
+    assert_eq!((run(&there).status, desk.0.path().join("other").exists()), (0, true));
     for (line, status, words) in [
         ("-r T --force-check=x", 64, "Invalid check level setting: x"),
         ("-r G --force-check", 3, "doesn't support group resources"),
@@ -331,7 +323,7 @@ fn agents_are_run_outside_the_cluster() {
 /// Common crmsh commands; unsupported ones never succeed silently.
 #[test]
 fn the_crm_shell_has_the_common_commands() {
-    let desk = Desk::new("words");
+    let desk = Desk::new();
     desk.ok(None, "crm configure primitive A ocf:pacemaker:Dummy op monitor interval=10s");
     for (line, shown) in [
         ("crm resource utilization A set cpu 2", "cpu"),
@@ -382,7 +374,7 @@ fn the_crm_shell_has_the_common_commands() {
     // An editor may have options.
     let mut edit = Command::new(PROGRAM);
     edit.args(["crm", "configure", "edit", "A"]).env("EDITOR", "sed -i s/10s/20s/");
-    let done = edit.env("CIB_file", desk.0.join("cib.xml")).env_remove("CIB_shadow").output().unwrap();
+    let done = edit.env("CIB_file", desk.0.path().join("cib.xml")).env_remove("CIB_shadow").output().unwrap();
     assert!(done.status.success() && desk.text("cib.xml").contains("interval=\"20s\""), "{done:?}");
 }
 
@@ -392,10 +384,10 @@ fn no_option_is_silently_ignored() {
     if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/pacemaker/Dummy"]) {
         return;
     }
-    let desk = Desk::new("silence");
+    let desk = Desk::new();
     let agent = "<resources><primitive id='A' class='ocf' provider='pacemaker' type='Dummy'><operations>\
                  <op id='s' name='start' interval='0' timeout='100ms'/></operations></primitive></resources>";
-    std::fs::write(desk.0.join("cib.xml"), CIB.replace("<resources/>", agent)).unwrap();
+    std::fs::write(desk.0.path().join("cib.xml"), CIB.replace("<resources/>", agent)).unwrap();
     for (line, status, said) in [
         ("crm_resource -r A --locate --interval 5", 0, "--interval has no effect with --locate"),
         ("crm_resource --cleanup -r A --interval 5", 64, "--operation"),
@@ -418,7 +410,7 @@ fn no_option_is_silently_ignored() {
         ("crm_resource --list-options=primitive", 0, "* migration-threshold: "),
         ("crmadmin --kill n1", 3, "pcs cluster stop"),
     ] {
-        let line = line.replace("DESK", &desk.0.display().to_string());
+        let line = line.replace("DESK", &desk.0.path().display().to_string());
         let answer = desk.run(None, &line.split(' ').collect::<Vec<_>>(), "");
         assert_eq!(answer.status, status, "{line}\n{}{}", answer.out, answer.err);
         assert!((answer.out.clone() + &answer.err).contains(said), "{line}\n{}{}", answer.out, answer.err);
@@ -434,11 +426,11 @@ fn an_old_configuration_takes_new_objects() {
         ("pacemaker-1.2", "pcs tag create T A", "<tag id=\"T\""),
         ("pacemaker-1.2", "crm configure tag T A", "<tag id=\"T\""),
     ] {
-        let desk = Desk::new("old");
+        let desk = Desk::new();
         let primitive =
             "<resources><primitive id='A' class='ocf' provider='pacemaker' type='Dummy'/></resources>";
         let cib = CIB.replace("<resources/>", primitive).replace("pacemaker-3.9", schema);
-        std::fs::write(desk.0.join("cib.xml"), &cib).unwrap();
+        std::fs::write(desk.0.path().join("cib.xml"), &cib).unwrap();
         let words: Vec<&str> = line.split(' ').collect();
         let words = if words[0] == "pcs" { [&["pcs", "-f", "cib.xml"], &words[1..]].concat() } else { words };
         let answer = desk.run(None, &words, "");
@@ -446,7 +438,7 @@ fn an_old_configuration_takes_new_objects() {
         assert!(answer.status == 0 && saved.contains(object), "{line}: {}{}{saved}", answer.out, answer.err);
         assert!(saved.contains("validate-with=\"pacemaker-3.9\""), "{saved}");
         // Hand-written XML gets an error instead.
-        std::fs::write(desk.0.join("cib.xml"), &cib).unwrap();
+        std::fs::write(desk.0.path().join("cib.xml"), &cib).unwrap();
         let tags = desk.run(None, &["cibadmin", "-C", "-o", "configuration", "-X", "<tags/>"], "");
         assert_eq!(tags.status, if schema == "pacemaker-1.2" { 78 } else { 0 });
     }

@@ -74,16 +74,15 @@ fn typed(ring: &Ring, line: &str, tools: &Path) -> String {
 /// The C program's output.
 fn answers(ring: &Ring) -> Option<String> {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/c/answers.c");
-    let program = std::env::temp_dir().join(format!("relevo-answers-{}", std::process::id()));
+    let directory = tempfile::tempdir().unwrap();
+    let program = directory.path().join("answers");
     let libraries = ["-lcmap", "-lcpg", "-lvotequorum", "-lcfg"];
     let compiled = Command::new("cc").arg("-o").arg(&program).arg(&source).args(libraries).output();
     if !compiled.as_ref().is_ok_and(|output| output.status.success()) {
         test_support::skip!("the C program does not compile: {compiled:?}");
         return None;
     }
-    let text = ring.shell(1, &program.display().to_string());
-    std::fs::remove_file(&program).unwrap();
-    Some(text)
+    Some(ring.shell(1, &program.display().to_string()))
 }
 
 #[test]

@@ -33,9 +33,9 @@ fn documents() -> [String; 2] {
     })
 }
 
-fn check(stack: &str, applier: &[&str]) {
+fn check(applier: &[&str]) {
     let [old, new] = documents();
-    let file = std::env::temp_dir().join(format!("relevo-patch-{stack}-{}", std::process::id()));
+    let file = tempfile::NamedTempFile::new().unwrap().into_temp_path();
 
     // With --cib, the applier also verifies the versions and the digest.
     for options in [&[][..], &["--cib"]] {
@@ -47,7 +47,6 @@ fn check(stack: &str, applier: &[&str]) {
         let mut command = Command::new(applier[0]);
         let applied =
             command.args(&applier[1..]).args(options).args(["-O", &old, "-p"]).arg(&file).output().unwrap();
-        std::fs::remove_file(&file).unwrap();
         assert!(applied.status.success(), "{options:?}: {}", String::from_utf8_lossy(&applied.stderr));
 
         let result: String = String::from_utf8_lossy(&applied.stdout).lines().map(str::trim).collect();
@@ -57,13 +56,13 @@ fn check(stack: &str, applier: &[&str]) {
 
 #[test]
 fn relevo_applies_the_patches() {
-    check("relevo", &[PROGRAM, "crm_diff"]);
+    check(&[PROGRAM, "crm_diff"]);
 }
 
 #[test]
 fn pacemaker_applies_the_patches() {
     if test_support::has_upstream(&[UPSTREAM]) {
-        check("pacemaker", &[UPSTREAM]);
+        check(&[UPSTREAM]);
     }
 }
 

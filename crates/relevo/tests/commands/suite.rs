@@ -25,14 +25,13 @@ struct Group {
 pub fn check(name: &str, is_selected: fn(&Value) -> bool) {
     let Some(data) = test_support::upstream_data("pacemaker-cli-suite") else { return };
     let suite: Value = serde_json::from_slice(&std::fs::read(data.join("suite.json")).unwrap()).unwrap();
-    let scratch = std::env::temp_dir().join(format!("relevo-cli-{name}-{}", std::process::id()));
-    std::fs::create_dir_all(&scratch).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let scratch = directory.path().to_path_buf();
     let expected = transcript::read(&data.join(format!("regression.{name}.exp")));
     let mut group = Group { data, scratch, expected, is_selected, results: Vec::new() };
     for node in suite["groups"][name].as_array().unwrap() {
         group.visit(node, None);
     }
-    std::fs::remove_dir_all(&group.scratch).unwrap();
     let count = group.results.len();
     let wrong: Vec<String> = group.results.into_iter().flatten().collect();
     assert!(count > 0 && wrong.is_empty(), "{} of {count} cases differ\n{}", wrong.len(), wrong.join("\n"));

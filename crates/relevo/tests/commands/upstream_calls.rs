@@ -5,7 +5,7 @@
 //! recorded from Pacemaker 2.1.5 and crmsh 4.4.1; to record them again, run the ignored test `record` where those are
 //! installed.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use crate::common::PROGRAM;
@@ -15,33 +15,33 @@ const SYSTEM_PATH: &str = "/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// A temporary directory in which scripts run.
 struct Runner {
-    directory: PathBuf,
+    directory: tempfile::TempDir,
     path: String,
 }
 
 impl Runner {
-    fn upstream(name: &str) -> Runner {
-        let directory = std::env::temp_dir().join(format!("relevo-calls-{name}-{}", std::process::id()));
-        std::fs::create_dir_all(directory.join("bin")).unwrap();
-        Runner { path: format!("{}/bin:{SYSTEM_PATH}", directory.display()), directory }
+    fn upstream() -> Runner {
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::create_dir_all(directory.path().join("bin")).unwrap();
+        Runner { path: format!("{}/bin:{SYSTEM_PATH}", directory.path().display()), directory }
     }
 
-    fn relevo(name: &str) -> Runner {
-        let runner = Runner::upstream(name);
+    fn relevo() -> Runner {
+        let runner = Runner::upstream();
         for name in super::printed(&["--names"]).lines() {
-            std::os::unix::fs::symlink(PROGRAM, runner.directory.join("bin").join(name)).unwrap();
+            std::os::unix::fs::symlink(PROGRAM, runner.directory.path().join("bin").join(name)).unwrap();
         }
         runner
     }
 
     /// The lines of a transcript that follow the script.
     fn answer(&self, script: &str) -> String {
-        let cib = self.directory.join("cib.xml");
+        let cib = self.directory.path().join("cib.xml");
         std::fs::copy(Path::new(DIRECTORY).join("cib.xml"), &cib).unwrap();
         let mut command = Command::new("bash");
-        command.args(["-c", script]).current_dir(&self.directory).stdin(Stdio::null()).env_clear();
+        command.args(["-c", script]).current_dir(self.directory.path()).stdin(Stdio::null()).env_clear();
         command.envs([("PATH", self.path.as_str()), ("LC_ALL", "C.UTF-8"), ("TZ", "UTC"), ("USER", "root")]);
-        let output = command.env("HOME", &self.directory).env("CIB_file", cib).output().unwrap();
+        let output = command.env("HOME", self.directory.path()).env("CIB_file", cib).output().unwrap();
         transcribed(&output)
     }
 }
@@ -52,12 +52,6 @@ fn transcribed(output: &Output) -> String {
     let lines = text.lines().filter(|line| !line.starts_with('\u{1b}'));
     let lines: String = lines.map(|line| format!("{}\n", line.trim_end())).collect();
     format!("{lines}[exit {}]\n", output.status.code().unwrap())
-}
-
-impl Drop for Runner {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.directory);
-    }
 }
 
 /// One case of a transcript.
@@ -87,7 +81,7 @@ fn read(file: &Path) -> Vec<Case> {
 }
 
 fn check(name: &str) {
-    let runner = Runner::relevo(name);
+    let runner = Runner::relevo();
     compare(&format!("{name}.txt"), |script| runner.answer(script));
 }
 
@@ -133,14 +127,14 @@ fn calls_of_the_crm_shell() {
 /// This is not in a transcript because upstream aborts.
 #[test]
 fn crm_simulate_finds_a_node_in_another_case() {
-    let answer = Runner::relevo("simulate").answer("crm_simulate -LS --node-down srv-b | grep OFFLINE");
+    let answer = Runner::relevo().answer("crm_simulate -LS --node-down srv-b | grep OFFLINE");
     assert_eq!(answer, "    * OFFLINE: [ SRV-B ]\n[exit 0]\n");
 }
 
 /// This is not in a transcript because crmsh's line editor discards input that is typed ahead.
 #[test]
 fn at_the_crm_prompt_only_a_yes_commits() {
-    let runner = Runner::relevo("prompt");
+    let runner = Runner::relevo();
     for (typed, kept) in [(r"quit\n\nperhaps\nn\n", "1"), (r"quit\n\nperhaps\ny\n", "0")] {
         let session = format!(
             r"printf 'delete vm-prefers\n{typed}' | timeout 60 script -qec 'crm configure' /dev/null"
@@ -158,7 +152,7 @@ fn at_the_crm_prompt_only_a_yes_commits() {
 #[test]
 #[ignore = "rewrites the transcripts with the answers of the installed upstream tools"]
 fn record() {
-    let runner = Runner::upstream("record");
+    let runner = Runner::upstream();
     let files = std::fs::read_dir(DIRECTORY).unwrap().map(|entry| entry.unwrap().path());
     for file in files.filter(|file| file.extension().is_some_and(|ending| ending == "txt")) {
         let recorded =
