@@ -111,6 +111,15 @@ def reload_firewall(stack: Stack, client: Client) -> None:
         host.type("sudo ufw reload")
 
 
+@step
+def block_briefly(stack: Stack, client: Client) -> None:
+    """As the reload of a firewall with many rules: Relevo's pair splits, but keepalived's does not."""
+    for host in [stack.standby(), stack.holder()]:
+        rule = f"INPUT -i {host.interface} -j DROP"
+        host.type(f"sudo sh -c 'iptables -I {rule} && sleep 1.5 && iptables -D {rule}'")
+        stack.await_ready()
+
+
 def recreate_interface(host: Host) -> None:
     host.unplug()
     host.plug()

@@ -15,8 +15,6 @@ use xml::Document;
 
 use super::{Step, pairs};
 
-/// The meta attribute of a fast address: the earlier values, as `TOKEN,TOKEN_COEFFICIENT`.
-pub(super) const SAVED: &str = "relevo-vip-fast";
 const DEFAULTS: &str = ",";
 /// How long an interface may be down before a fast address moves.
 pub(super) const HOLD_MS: u32 = 150;
@@ -46,13 +44,13 @@ fn options(values: &str) -> Pairs {
 /// `None` unless the address is fast. In the legacy layout, only the hold time shows that.
 pub(super) fn saved_by<'a>(vip: &VirtualIp<'a>) -> Option<&'a str> {
     if !vip.is_legacy {
-        return vip.leader.meta(SAVED);
+        return vip.leader.meta(vip::FAST);
     }
     let link = vip.checks.iter().find(|check| check.resource.parameter("interface").is_some())?;
     (link.resource.parameter("interval_ms")?.parse() == Ok(HOLD_MS)).then_some(DEFAULTS)
 }
 
-/// The value of [`SAVED`] for an address that is to be fast.
+/// The value of [`vip::FAST`] for an address that is to be fast.
 pub(super) fn to_save(cib: &Document, conf: Option<&Section>) -> String {
     if conf.is_some_and(|conf| vip_timeouts(conf).contains(&VIP_TOKEN)) {
         return DEFAULTS.into();

@@ -62,7 +62,7 @@ pub(super) struct Layout<'a> {
     pub wanted: &'a Wanted<'a>,
     pub places: Vec<Placed>,
     pub preferred: Option<String>,
-    /// The value of [`fast::SAVED`]; empty unless the address is fast.
+    /// The value of [`vip::FAST`]; empty unless the address is fast.
     pub saved_token: String,
     pub has_fencing: bool,
     /// It runs on at least one node. The cluster then adopts it last, because undoing its resource would stop it.
@@ -361,7 +361,7 @@ impl Builder<'_> {
 
         let current = wanted.current(found);
         // A shared check keeps its first owner.
-        let is_managed = |name: &str| name == fast::SAVED || name == OWNER && found.meta(OWNER).is_none();
+        let is_managed = |name: &str| name == vip::FAST || name == OWNER && found.meta(OWNER).is_none();
         wanted.parameters.0.retain(|pair| !current.parameters.0.contains(pair));
         wanted.meta.0.retain(|pair| is_managed(&pair.0) && !current.meta.0.contains(pair));
         wanted
@@ -424,7 +424,7 @@ impl Builder<'_> {
             }
 
             let mut primitive = self.primitive(Part::Address, &id, parameters);
-            primitive.meta.set(fast::SAVED, &layout.saved_token);
+            primitive.meta.set(vip::FAST, &layout.saved_token);
             self.ensure(primitive)?;
             self.addresses.push(id);
         }

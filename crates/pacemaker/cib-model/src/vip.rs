@@ -16,6 +16,10 @@ use crate::{nodes, status};
 pub const OWNER: &str = "relevo-vip";
 /// The parameter by which the daemon tells the agent that an address is one of `relevo vip`.
 pub const OWNED_PARAMETER: &str = "CRM_meta_relevo_vip";
+/// The parameter by which the daemon tells the agent that the former holder has been silent only briefly.
+pub const DOUBT_PARAMETER: &str = "CRM_meta_relevo_doubt";
+/// The meta attribute of an address with `--fast`: the earlier timeouts, as `TOKEN,TOKEN_COEFFICIENT`.
+pub const FAST: &str = "relevo-vip-fast";
 /// The ids of the constraints that `relevo vip` maintains begin with this.
 pub const CONSTRAINT_PREFIX: &str = "relevo-";
 /// The meta attribute of a required check that tests for a role, such as primary, and so normally fails on the other nodes.

@@ -90,7 +90,7 @@ impl Operations {
             None => &shared.local,
         };
         resources.started.apply(&shared.cib, &mut operation);
-        virtual_ips::mark_owned(&shared.cib, &mut operation);
+        virtual_ips::mark_owned(shared, &mut operation);
         match self.metadata_cache.admit(operation) {
             Admission::Run(operation) => self.execute(shared, operation),
             Admission::Stat(agent) => shared.outbox.push(Output::StatAgent(agent)),

@@ -84,8 +84,11 @@ impl ShortTimeouts {
     }
 
     /// Nodes have left the ring without a clean shutdown.
-    pub fn note_node_loss(&mut self, shared: &Shared) {
+    pub fn note_node_loss(&mut self, shared: &mut Shared) {
         self.note_loss(shared.now.ms, shared.identity.nodes.len());
+        if self.is_wanted {
+            shared.virtual_ips.note_doubtful_loss(shared.now.ms);
+        }
     }
 
     /// Runs the scheduler, immediately unless a recent failure verdict is still in doubt.

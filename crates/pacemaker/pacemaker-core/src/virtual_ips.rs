@@ -6,43 +6,54 @@ use std::net::IpAddr;
 
 use base::Task;
 use cib_model::resource::Resource;
-use cib_model::vip::{OWNED_PARAMETER, OWNER, Part, UNIT_FAILED, UNIT_SUFFIX};
+use cib_model::vip::{DOUBT_PARAMETER, FAST, OWNED_PARAMETER, OWNER, Part, UNIT_FAILED, UNIT_SUFFIX};
 use executor::Operation;
 use xml::{Document, Element};
 
 use crate::shared::Shared;
 
-/// Which resource holds which address here.
+/// A start within this time after the loss of a node counts as the takeover from that node.
+const TAKEOVER_MS: u64 = 2_000;
+
 #[derive(Debug, Default)]
-pub(crate) struct VirtualIps(BTreeMap<IpAddr, String>);
+pub(crate) struct VirtualIps {
+    /// Which resource holds which address here.
+    held: BTreeMap<IpAddr, String>,
+    doubtful_until_ms: u64,
+}
 
 impl VirtualIps {
+    /// A node was lost under the short timeouts, which a reload of its firewall can exceed.
+    pub fn note_doubtful_loss(&mut self, now_ms: u64) {
+        self.doubtful_until_ms = now_ms + TAKEOVER_MS;
+    }
+
     /// Records a result: a successful start or monitor claims the address, and a stop releases it.
     fn note(&mut self, operation: &Operation, rc: i32) {
         let ip = operation.parameters.iter().find(|(name, _)| name == "ip");
         let Some(ip) = ip.and_then(|(_, text)| text.trim().parse::<IpAddr>().ok()) else { return };
         match (operation.task.as_str(), rc) {
             ("start" | "monitor", 0) => {
-                self.0.insert(ip, operation.resource.clone());
+                self.held.insert(ip, operation.resource.clone());
             }
             ("stop", _) => {
-                self.0.remove(&ip);
+                self.held.remove(&ip);
             }
             _ => {}
         }
     }
 
     pub fn addresses(&self) -> impl Iterator<Item = &IpAddr> + Clone {
-        self.0.keys()
+        self.held.keys()
     }
 
     pub fn addresses_of(&self, resources: &[String]) -> Vec<IpAddr> {
-        self.0.iter().filter(|(_, resource)| resources.contains(resource)).map(|(ip, _)| *ip).collect()
+        self.held.iter().filter(|(_, resource)| resources.contains(resource)).map(|(ip, _)| *ip).collect()
     }
 
     /// Resources that hold one of these addresses, or (`None`) any.
     pub fn lost(&self, gone: Option<&BTreeSet<IpAddr>>) -> BTreeSet<String> {
-        let held = self.0.iter().filter(|(ip, _)| gone.is_none_or(|gone| gone.contains(ip)));
+        let held = self.held.iter().filter(|(ip, _)| gone.is_none_or(|gone| gone.contains(ip)));
         held.map(|(_, resource)| resource.clone()).collect()
     }
 }
@@ -52,16 +63,24 @@ fn is_local_address(operation: &Operation) -> bool {
 }
 
 /// The built-in agent runs the addresses of `relevo vip` on every host, but an action lacks their meta attributes.
-pub(crate) fn mark_owned(cib: &Document, operation: &mut Operation) {
+pub(crate) fn mark_owned(shared: &Shared, operation: &mut Operation) {
     if !is_local_address(operation) {
         return;
     }
 
+    let cib = &shared.cib;
     let id = &operation.resource;
+    let owner = Resource::find(cib, id).and_then(|resource| resource.meta(OWNER));
     let is_legacy =
         || Resource::find(cib, &format!("{id}-link")).and_then(Part::by_agent) == Some(Part::Check);
-    if Resource::find(cib, id).is_some_and(|resource| resource.meta(OWNER).is_some()) || is_legacy() {
+    if owner.is_some() || is_legacy() {
         operation.parameters.push((OWNED_PARAMETER.into(), "true".into()));
+    }
+
+    let is_doubtful = operation.task == Task::Start && shared.now.ms < shared.virtual_ips.doubtful_until_ms;
+    let leader = owner.and_then(|id| Resource::find(cib, id));
+    if is_doubtful && leader.is_some_and(|leader| leader.meta(FAST).is_none_or(str::is_empty)) {
+        operation.parameters.push((DOUBT_PARAMETER.into(), "true".into()));
     }
 }
 

@@ -15,8 +15,8 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use announce::announce_in_background;
-pub(crate) use announce::announce_once;
 pub use announce::reclaim;
+pub(crate) use announce::{YIELDING_TIME, announce_once};
 use base::{OcfExit, Task};
 use cib_model::vip::OWNED_PARAMETER;
 use config::Config;
@@ -312,7 +312,12 @@ fn start(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     if config.ip.is_ipv6() && !config.no_dad && !link.is_loopback() {
         wait_until_usable(kernel, config, &place)?;
     }
-    announce_in_background(link, config.ip, config.count, config.interval, config.is_watched);
+
+    if config.is_doubtful {
+        announce::when_unclaimed(link, config);
+    } else {
+        announce_in_background(link, config.ip, config.count, config.interval, config.is_watched);
+    }
     Ok(Outcome::of(OcfExit::OK))
 }
 

@@ -10,12 +10,10 @@ use sys::rtnl::Change;
 
 use super::cluster::Observer;
 use crate::healthcheck::network::{Announcer, Interfaces};
-use crate::ipaddr2::rivals;
+use crate::ipaddr2::{YIELDING_TIME, rivals};
 
 /// An address is a stray copy if the cluster has not recorded its start after this time.
 const RECORDING_TIME: Duration = Duration::from_secs(3);
-/// For this long, a new copy is not announced while another host answers for the address.
-const YIELDING_TIME: Duration = Duration::from_millis(2_500);
 const PROBE_INTERVAL: Duration = Duration::from_secs(10);
 /// The time after which the result of a probe is collected, and after which a changed result is probed again.
 const PROBE_TIME: Duration = Duration::from_millis(500);

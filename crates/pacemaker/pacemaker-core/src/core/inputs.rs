@@ -183,7 +183,7 @@ impl Pacemaker {
     fn handle_members(&mut self, now: Now, group: Group, members: &Members) {
         self.begin(now);
         if !members.dead.is_empty() {
-            self.short_timeouts.note_node_loss(&self.shared);
+            self.short_timeouts.note_node_loss(&mut self.shared);
         }
         match group {
             Group::Controller => {
