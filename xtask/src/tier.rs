@@ -18,13 +18,17 @@ pub const DEFAULT_LABS: &[&str] = &[
 pub const GATE_LABS: &[&str] =
     &["corosync/knet", "corosync/hostile", "relevo/remote_suite", "relevo/older_releases"];
 
-/// The tests without a lab that compute for long, and so run only in CI: a program, and parts of the names of its tests.
+/// The tests that take long, and so run only in CI: a program, and parts of the names of its tests.
 const LONG_TESTS: &[(&str, &[&str])] = &[
     ("cluster-sim/integration", &["search::", "clusters::", "seeds::"]),
     ("cluster-sim/lib", &["corner_cases::"]),
     ("corosync-core/integration", &["arbitrary_requests"]),
     ("corosync-core/lib", &["vqsim::"]),
+    ("crm-lang/integration", &["every_valid_input"]),
+    // This is the tour, which the README runs first.
+    ("relevo/cluster", &["the_tutorial_as_it_is_typed"]),
     ("relevo/integration", &["advice::"]),
+    ("relevo/vip", &["random::"]),
     ("scheduler-tests/scheduler", &["extremes::", "oracle::", "robust::", "deliberate_bugs::"]),
     ("simulate/simulate", &["properties::"]),
 ];
