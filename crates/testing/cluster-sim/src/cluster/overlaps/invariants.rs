@@ -129,6 +129,7 @@ fn activates(task: &Task) -> bool {
 impl Cluster {
     /// Updates the state of the checks, if they are enabled.
     pub(in crate::cluster) fn judge(&mut self, note: impl FnOnce(&mut Judge)) {
+        self.forget_replaced_transitions();
         self.judge.as_mut().map(note);
     }
 
@@ -221,6 +222,14 @@ impl Cluster {
         self.ring.ring_since.get(&id).filter(|_| !is_dc).map(|since| since.0 / 1_000_000)
     }
 
+    /// When two partitions merge, only the transition of one DC continues. The other node may be elected again after a
+    /// fault, so this also runs at each fault.
+    fn forget_replaced_transitions(&mut self) {
+        let Some(mut judge) = self.judge.take() else { return };
+        judge.announcements.retain(|_, it| self.deposed_in_ring_of_ms(it.dc).is_none_or(|ms| ms < it.at_ms));
+        self.judge = Some(judge);
+    }
+
     /// Records the exit of an agent.
     pub(in crate::cluster) fn judge_end(&mut self, id: NodeId, operation: &Operation, rc: i32) {
         let (now, now_ms) = (self.ring.now, self.now_ms());
@@ -236,10 +245,8 @@ impl Cluster {
         };
         // An action that a lost DC began does not complete what its successor has announced.
         let dc = self.orderer(operation);
-        let merged_ms = dc.and_then(|dc| self.deposed_in_ring_of_ms(dc));
+        self.forget_replaced_transitions();
         let Some(judge) = &mut self.judge else { return };
-        // When two partitions merge, only the transition of one DC continues.
-        judge.announcements.retain(|_, it| dc != Some(it.dc) || merged_ms.is_none_or(|ms| ms < it.at_ms));
         judge.last.insert((id, resource.clone()), (task.clone(), now));
         if blocks && operation.interval_ms > 0 && rc != 0 {
             judge.blocked.entry(resource.clone()).or_insert((id, now_ms));
