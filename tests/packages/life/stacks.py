@@ -11,7 +11,6 @@ from .hosts import NETWORK, Host, Site
 ADDRESS = f"{NETWORK}.10"
 CHECK = "http://localhost/health"
 GUIDE = Path(__file__).resolve().parents[3] / "docs/how-to/virtual-ip.md"
-# After several interruptions, a link counts as lossy until it has worked for a minute.
 READY_TIMEOUT_S = 90
 
 
@@ -120,7 +119,10 @@ class Relevo(Stack):
         self.pair[0].type(f"sudo relevo vip add {ADDRESS} --nodes lb1,lb2 --check {CHECK}")
 
     def is_ready(self) -> bool:
-        return all(host.succeeds("relevo status --check") for host in self.site.running())
+        # The health stays degraded for some minutes after repeated faults.
+        hosts = self.site.running()
+        listings = (host.execute("crm_resource --wait --timeout 10s && relevo vip").stdout for host in hosts)
+        return all(listing.count(": healthy") == len(hosts) for listing in listings)
 
     def claims_health(self) -> bool:
         return any(host.succeeds("timeout 5 relevo status --check") for host in self.site.running())
