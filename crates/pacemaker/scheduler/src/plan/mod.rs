@@ -256,7 +256,7 @@ impl Plan {
         self.causes.has(step) && self.obstacles.has(step)
     }
 
-    /// Whether the action of a step only awaits a start that an earlier transition has announced and begun.
+    /// Whether the action of a primitive's step only awaits a start that an earlier transition has announced and begun.
     pub(crate) fn is_resumed(&self, step: Step) -> bool {
         step.phase == Phase::Start && !self.causes.has(step)
     }

@@ -56,7 +56,9 @@ fn enclose(draft: &mut Draft<'_>, step: Step, parts: &[ResourceIdx]) {
     }
 
     let whole = draft.state.resource(resource);
-    let is_announced = (whole.is_promotable || phase != Phase::Demote) && !draft.plan.is_resumed(step);
+    let is_resumed =
+        draft.state.config.primitives(resource).all(|part| draft.plan.is_resumed(phase.of(part)));
+    let is_announced = (whole.is_promotable || phase != Phase::Demote) && !is_resumed;
     if whole.as_clone().is_some() && whole.notify && is_announced {
         let [announce, announced] = notify(draft, resource, Round { phase, is_after: false });
         let [report, reported] = notify(draft, resource, Round { phase, is_after: true });

@@ -142,3 +142,10 @@ fn a_start_in_flight_is_not_announced_again() {
     example.history[1] = example.history[1].replace("op-status='0'", "op-status='-1'");
     assert_eq!(calls(&example.schedule()), ["start db n2"]);
 }
+
+#[test]
+fn the_migration_of_an_instance_is_reported_as_a_start() {
+    let example = Example::default().cloned("vm", "notify=true clone-max=1 allow-migrate=true");
+    let schedule = example.started("vm", 1, 0).ban("vm-clone", "n1").schedule();
+    assert_sequence(&schedule, &["vm_migrate_from_0 n2", "vm_post_notify_start_0 n2"]);
+}
