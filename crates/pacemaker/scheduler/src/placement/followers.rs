@@ -105,17 +105,8 @@ enum Outlook {
 }
 
 /// The wishes that can be granted to the followers of a unit, whose scores on its possible nodes are `scores`.
-pub(super) fn wishes(board: &Board<'_>, unit: Unit, scores: Scores) -> Vec<Wish> {
-    wishes_within_capacity(board, unit, scores, &NodeMask::default())
-}
-
-/// As [`wishes`], if the `full` nodes have no room for the unit.
-pub(super) fn wishes_within_capacity(
-    board: &Board<'_>,
-    unit: Unit,
-    scores: Scores,
-    full: &NodeMask,
-) -> Vec<Wish> {
+/// The `full` nodes have no room for the unit.
+pub(super) fn wishes(board: &Board<'_>, unit: Unit, scores: Scores, full: &NodeMask) -> Vec<Wish> {
     walk(board, unit, scores, full, Outlook::Remaining)
 }
 
@@ -458,9 +449,7 @@ fn without_group_bans(board: &Board<'_>, member: ResourceIdx, scores: Scores) ->
 
 fn has_role(board: &Board<'_>, unit: Unit) -> bool {
     match unit {
-        Unit::Promoted(collective) => {
-            board.state.role(board.state.config.service(collective)) == Role::Promoted
-        }
+        Unit::Promoted(_) => unit.holders(board.state).next().is_some(),
         _ => !board.state.resource_state(unit.resource()).active_on.is_empty(),
     }
 }

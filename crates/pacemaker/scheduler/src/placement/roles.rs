@@ -261,7 +261,7 @@ fn add_preferences(board: &Board<'_>, collective: ResourceIdx, candidates: &mut 
     }
 
     let scores = Scores::from_pairs(eligible.iter().map(|candidate| (candidate.site, Some(candidate.score))));
-    let mut wishes = followers::wishes(board, Unit::Promoted(collective), scores);
+    let mut wishes = followers::wishes(board, Unit::Promoted(collective), scores, &NodeMask::default());
     // A follower of a bundle that names no role is only concerned with the containers.
     if board.state.resource(collective).as_bundle().is_some() {
         wishes.retain(|wish| wish.names_role(board));

@@ -115,7 +115,8 @@ fn uncontested_score(board: &Board<'_>, collective: ResourceIdx, leader: Resourc
         return None;
     }
 
-    let wishes = followers::wishes(board, Unit::Instances(collective), Scores::single(node, Some(own)));
+    let scores = Scores::single(node, Some(own));
+    let wishes = followers::wishes(board, Unit::Instances(collective), scores, &NodeMask::default());
     Some(wishes.iter().filter_map(|wish| wish.amounts.get(node)).fold(own, |sum, amount| sum + amount))
 }
 
@@ -134,7 +135,7 @@ fn applicants(board: &mut Board<'_>, collective: ResourceIdx, seating: &Seating)
     let has_choice = seating.node_max > 1 || vacancies.min(options.count()) < prospects.count();
     // The dependents of a role choose between its instances by their scores.
     let wishes = if has_choice || state.resource(collective).is_promotable {
-        followers::wishes(board, unit, table.scores_on(&prospects))
+        followers::wishes(board, unit, table.scores_on(&prospects), &NodeMask::default())
     } else {
         Vec::new()
     };

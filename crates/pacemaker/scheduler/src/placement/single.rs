@@ -26,7 +26,7 @@ pub(super) fn place(board: &mut Board<'_>, primitive: ResourceIdx) {
     let prospects = board.prospects(&table);
     let mut wishes = Vec::new();
     if prospects.count() > board.options(&table).count().min(1) {
-        wishes = followers::wishes_within_capacity(board, unit, table.scores_on(&prospects), &full);
+        wishes = followers::wishes(board, unit, table.scores_on(&prospects), &full);
     }
     table.exclude(&full, ScoreReason::Capacity);
 

@@ -83,11 +83,7 @@ pub(super) fn solve(
             if resource.is_primitive() && state.is_controlled(index) {
                 add_own(state, placement, outline, rules, index, migrations.contains_key(&index));
             }
-            let parts = if resource.as_bundle().is_some() {
-                state.config.instances(index)
-            } else {
-                &resource.children
-            };
+            let parts = resource.as_bundle().map_or(&resource.children, |bundle| &bundle.containers);
             for step in parts.iter().flat_map(|part| Phase::ALL.map(|phase| phase.of(*part))) {
                 rules.all(&[step], step.phase.of(index), Cause::Follows(step));
             }

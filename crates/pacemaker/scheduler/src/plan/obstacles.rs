@@ -7,7 +7,7 @@ use super::{Access, Cause, OrderingIdx, Outline, Phase, Solution, Step, unfencin
 use crate::config::QuorumPolicy;
 use crate::constraints::ColocationIdx;
 use crate::placement::Placement;
-use crate::requirements::{Bond, Reach, Requirement};
+use crate::requirements::{Bond, Reach, Requirement, performer};
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 /// Why a step cannot happen. Of several obstacles, the later variant is reported.
@@ -38,11 +38,7 @@ type Rules = Implications<Step, Obstacle>;
 
 /// A clone or bundle has a role while one instance has it. Any other step of a collective needs all parts.
 pub(super) fn add_collective(state: &ClusterState, rules: &mut Rules, step: Step) {
-    let subject = if matches!(step.phase, Phase::Promote | Phase::Demote) {
-        state.config.service(step.resource)
-    } else {
-        step.resource
-    };
+    let subject = performer(state, step).unwrap_or(step.resource);
     let (parts, count) = match state.config.instances(subject) {
         [] => (&state.resource(subject).children[..], 1),
         instances => (instances, if step.phase.raises_role() { instances.len() } else { 1 }),

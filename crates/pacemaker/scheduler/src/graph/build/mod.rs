@@ -105,6 +105,11 @@ impl Draft<'_> {
         self.by_resource[resource].iter().copied().filter(|index| is_wanted(&self.actions[*index])).collect()
     }
 
+    /// As [`Draft::select`], among the actions of all primitives of a resource.
+    fn select_within(&self, resource: ResourceIdx, is_wanted: impl Fn(&Action) -> bool) -> Vec<ActionIdx> {
+        self.state.config.primitives(resource).flat_map(|part| self.select(part, &is_wanted)).collect()
+    }
+
     fn probes(&self, primitive: ResourceIdx) -> Vec<ActionIdx> {
         self.select(primitive, |action| matches!(action.work, Work::Probe { .. }))
     }

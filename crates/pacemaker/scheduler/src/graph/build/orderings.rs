@@ -137,16 +137,8 @@ fn order_migrations(draft: &mut Draft<'_>, first: Step, then: Step, strength: St
     {
         return;
     }
-    let halves = |resource: ResourceIdx| -> Vec<ActionIdx> {
-        let is_half = |action: &Action| matches!(action.work, Work::MigrateTo(_) | Work::MigrateFrom(_));
-        draft
-            .state
-            .config
-            .primitives(resource)
-            .flat_map(|primitive| draft.select(primitive, is_half))
-            .collect()
-    };
-    let [earlier, later] = [first.resource, then.resource].map(halves);
+    let is_half = |action: &Action| matches!(action.work, Work::MigrateTo(_) | Work::MigrateFrom(_));
+    let [earlier, later] = [first, then].map(|step| draft.select_within(step.resource, is_half));
     draft.order(&earlier, &later, strength);
 }
 
@@ -181,13 +173,8 @@ fn make_way(draft: &mut Draft<'_>, leaving: Step, arriving: Step, is_by_node: bo
                 .zip(draft.actions[then].node)
                 .is_none_or(|(one, other)| one == other || !is_by_node)
         };
-        let probes: Vec<_> = draft
-            .state
-            .config
-            .primitives(leaving.resource)
-            .flat_map(|primitive| draft.probes(primitive))
-            .filter(shares_node)
-            .collect();
+        let mut probes = draft.select_within(leaving.resource, |one| matches!(one.work, Work::Probe { .. }));
+        probes.retain(shares_node);
         draft.order(&probes, &[then], Strength::Helpful);
         draft.order(&draft.exits(leaving), &[then], Strength::Preferred);
     }
