@@ -12,6 +12,8 @@ use crate::{ClusterState, ResourceIdx, Role};
 /// How much the connection of a guest prefers the host. It works from any cluster node.
 const CONNECTION_WITH_HOST: Score = Score::new(10_000);
 
+pub(crate) type Colocations = IndexVec<ColocationIdx, Colocation>;
+
 /// A step of one resource is possible only with a step of another.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Requirement {
@@ -47,7 +49,7 @@ pub(crate) enum Bond {
 pub(crate) fn resolve(
     state: &ClusterState,
     orderings: &[Ordering],
-    colocations: &IndexVec<ColocationIdx, Colocation>,
+    colocations: &Colocations,
 ) -> Vec<Requirement> {
     let mut all = Vec::new();
     for (index, ordering) in orderings.iter().enumerate() {
@@ -185,10 +187,7 @@ fn relies_on_group(state: &ClusterState, ordering: &Ordering) -> bool {
 }
 
 /// The configured colocations, and those that groups, bundles and launchers imply.
-pub(crate) fn all_colocations(
-    state: &ClusterState,
-    constraints: &Constraints,
-) -> IndexVec<ColocationIdx, Colocation> {
+pub(crate) fn all_colocations(state: &ClusterState, constraints: &Constraints) -> Colocations {
     let mut all = constraints.colocations.clone();
     for (index, resource) in state.config.resources.enumerate() {
         if resource.as_group().is_some_and(|group| group.colocated) {

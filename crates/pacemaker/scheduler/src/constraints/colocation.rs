@@ -13,7 +13,7 @@ use crate::ids::index_type;
 use crate::{ResourceIdx, Role};
 
 index_type! {
-    /// A colocation. Placement numbers the implicit ones after those of [`Constraints::colocations`].
+    /// A colocation. Placement has its own numbers, because it adds the implicit ones and omits those that close a loop.
     ColocationIdx
 }
 

@@ -1,14 +1,16 @@
 //! The order in which the units are decided.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use base::Score;
 
 use super::Board;
 use super::followers::{highest, weighted};
+use super::possible::permitted_nodes;
 use super::units::{Link, Unit};
 use crate::config::PlacementStrategy;
-use crate::constraints::{Colocation, ColocationOrigin};
+use crate::constraints::{Colocation, ColocationIdx, ColocationOrigin};
 use crate::node_map::Scores;
 use crate::{ClusterState, ResourceIdx, Role};
 
@@ -23,6 +25,8 @@ pub(super) struct Agenda {
     pub mandatory_first: Vec<Unit>,
     /// When each unit has come up, by slot. One that is decided before a unit with an earlier turn is placed for the sake of that unit.
     pub turns: Vec<usize>,
+    /// See [`closing_colocations`].
+    pub closing: BTreeSet<ColocationIdx>,
 }
 
 impl Agenda {
@@ -75,8 +79,38 @@ impl Agenda {
             mandatory_first: complete(sorted_after(state, units.clone(), without_loops)),
             by_precedence: complete(units),
             turns: positions_in(state, &reached),
+            closing: closing_colocations(board, reached),
         }
     }
+}
+
+/// The dispensable colocations that close a loop of the score `INFINITY`. Each leads back to the unit that was reached first.
+fn closing_colocations(board: &Board<'_>, reached: Vec<Unit>) -> BTreeSet<ColocationIdx> {
+    let is_binding = |link: &&Link| board.placement.colocation(link.colocation).score == Score::INFINITY;
+    let links = |unit| board.relations.of(unit).primaries.iter().filter(is_binding);
+    let primaries = |unit| links(unit).map(|link| link.other).chain(basis(board, unit)).collect();
+    let units = sorted_after(board.state, reached, primaries);
+    let positions = positions_in(board.state, &units);
+
+    let mut closing = BTreeSet::new();
+    for unit in units {
+        let later = links(unit).filter(|link| positions[link.other.slot()] > positions[unit.slot()]);
+        closing.extend(later.filter(|link| is_dispensable(board, unit, link)).map(|link| link.colocation));
+    }
+    closing
+}
+
+/// Whether a unit may do without the primary that closes its loop. A managed primitive or group follows it, so the two cannot run
+/// apart. Existing clusters rely on the stop of a whole group to stop its dependents, but not to demote them.
+fn is_dispensable(board: &Board<'_>, unit: Unit, link: &Link) -> bool {
+    let colocation = board.placement.colocation(link.colocation);
+    let primary = board.state.resource(colocation.primary);
+    let nodes = permitted_nodes(board, link.other.leader(board.state), &board.placement.available);
+    colocation.is_explicit()
+        && matches!(link.other, Unit::Single(_))
+        && primary.parent.is_none()
+        && !board.state.is_stuck_in(colocation.primary, Role::Started)
+        && (primary.is_primitive() || unit.role().is_some() || nodes.count() > 0)
 }
 
 /// The position of each unit in a sequence, by slot.

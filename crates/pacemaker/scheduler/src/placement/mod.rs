@@ -40,7 +40,7 @@ use crate::ids::IndexVec;
 use crate::node_map::{NodeMask, Scores};
 use crate::observed::FenceReason;
 use crate::plan::Step;
-use crate::requirements::{self, Requirement};
+use crate::requirements::{self, Colocations, Requirement};
 use crate::{ClusterState, Messages, NodeIdx, ResourceIdx, Role};
 
 /// Where and how a primitive should run. Its score table has the reasons.
@@ -55,8 +55,8 @@ pub struct Placement {
     targets: IndexVec<ResourceIdx, Option<Target>>,
     tables: IndexVec<ResourceIdx, ScoreTable>,
     candidates: FastMap<ResourceIdx, Candidate>,
-    /// The configured colocations, followed by the implicit ones.
-    pub(crate) colocations: IndexVec<ColocationIdx, Colocation>,
+    /// The configured colocations that are in force, followed by the implicit ones.
+    pub(crate) colocations: Colocations,
     pub(crate) orderings: Arc<[constraints::Ordering]>,
     pub(crate) requirements: Vec<Requirement>,
     possible: Possible,
@@ -69,9 +69,8 @@ pub struct Placement {
 }
 
 impl Placement {
-    fn undecided(state: &ClusterState, constraints: &Constraints) -> Placement {
+    fn undecided(state: &ClusterState, constraints: &Constraints, colocations: Colocations) -> Placement {
         let config = &state.config;
-        let colocations = requirements::all_colocations(state, constraints);
         let orderings = requirements::all_orderings(state, constraints);
         let is_available = |node| state.node_state(node).is_available() && !is_leaving(state, node);
         Placement {
@@ -167,10 +166,22 @@ struct Board<'a> {
 }
 
 pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
-    let placement = Placement::undecided(state, constraints);
+    place_with(state, constraints, requirements::all_colocations(state, constraints))
+}
+
+fn place_with(state: &ClusterState, constraints: &Constraints, colocations: Colocations) -> Placement {
+    let placement = Placement::undecided(state, constraints, colocations);
     let relations = Relations::new(state, constraints, &placement);
     let mut board = Board::new(state, constraints, &relations, placement);
     let agenda = Agenda::new(&board);
+
+    // The other colocations of a loop keep its members together. The closing one would stop all of them for the loss of one.
+    if !agenda.closing.is_empty() {
+        let kept =
+            board.placement.colocations.enumerate().filter(|(index, _)| !agenda.closing.contains(index));
+        return place_with(state, constraints, kept.map(|(_, colocation)| colocation.clone()).collect());
+    }
+
     board.turns = agenda.turns;
     board.placement.possible = Possible::new(&board, &agenda.mandatory_first);
     board.placement.separations = possible::separations(&board, &agenda.mandatory_first);

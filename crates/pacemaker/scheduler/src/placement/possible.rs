@@ -130,7 +130,7 @@ fn blocked_node(board: &Board<'_>, primitive: ResourceIdx) -> Option<NodeIdx> {
 }
 
 /// Those of the usable nodes that a unit's own bans and `target-role` leave to it.
-fn permitted_nodes(board: &Board<'_>, unit: Unit, usable: &NodeMask) -> NodeMask {
+pub(super) fn permitted_nodes(board: &Board<'_>, unit: Unit, usable: &NodeMask) -> NodeMask {
     let state = board.state;
     let resource = unit.resource();
     let role = unit.role().unwrap_or(Role::Started);

@@ -152,3 +152,41 @@ fn a_primary_joins_another_only_after_that_has_arrived() {
         assert_sequence(&example.schedule(), &sequence);
     }
 }
+
+#[test]
+fn a_stack_outlasts_the_address_that_closes_its_loop_of_colocations() {
+    for meta in ["", "is-managed=false"] {
+        let stack = Example::default()
+            .running("ip", "")
+            .running("fs", meta)
+            .with_promoted_db("fs", "INFINITY")
+            .colocate("ip", "fs")
+            .colocate_with("db-clone", "ip", "rsc-role='Promoted' score='INFINITY'");
+        assert_eq!(calls(&stack.ban("ip", "n1").ban("ip", "n2").schedule()), ["stop ip n1"], "{meta}");
+    }
+}
+
+#[test]
+fn only_the_first_resource_in_a_loop_of_colocations_stops_alone() {
+    for (banned, expected) in [("a", &["stop a n1"][..]), ("b", &["stop a n1", "stop b n1"])] {
+        let example =
+            Example::default().running("a", "").running("b", "").colocate("a", "b").colocate("b", "a");
+        assert_eq!(calls(&example.ban(banned, "n1").ban(banned, "n2").schedule()), expected);
+    }
+}
+
+#[test]
+fn a_loop_of_colocations_stops_only_with_the_whole_of_its_first_group() {
+    for (banned, expected) in [("b", &["stop b n1"][..]), ("g", &["stop a n1", "stop b n1", "stop c n1"])] {
+        let group = Example::default().running("a", "").running("b", "").grouped("g");
+        let example = group.running("c", "").colocate("g", "c").colocate("c", "g");
+        assert_eq!(calls(&example.ban(banned, "n1").ban(banned, "n2").schedule()), expected);
+    }
+}
+
+/// Pacemaker starts `b` on `n2`, against both constraints.
+#[test]
+fn a_loop_of_colocations_starts_nothing_apart_from_its_unmanaged_first_resource() {
+    let example = Example::default().running("a", "is-managed=false").running("b", "").ban("b", "n1");
+    assert_eq!(calls(&example.colocate("a", "b").colocate("b", "a").schedule()), ["stop b n1"]);
+}

@@ -5,7 +5,7 @@ use super::{AGENT, Example, calls, pairs};
 const WITH_PROMOTED: &str = "score='INFINITY' with-rsc-role='Promoted'";
 
 impl Example {
-    fn colocate_with(mut self, dependent: &str, primary: &str, settings: &str) -> Example {
+    pub(super) fn colocate_with(mut self, dependent: &str, primary: &str, settings: &str) -> Example {
         self.constraints +=
             &format!("<rsc_colocation id='c' rsc='{dependent}' with-rsc='{primary}' {settings}/>");
         self
