@@ -16,6 +16,7 @@ mod fencing;
 mod isolation;
 mod join;
 mod leadership;
+mod lost_migrations;
 mod membership;
 pub mod message;
 pub mod metadata;

@@ -24,6 +24,14 @@ fn the_invariants_allow_for_refreshes_and_blocked_shutdowns() {
     }
 }
 
+/// In the first, the transition is aborted after the fencing. In the second, an administrator fences the DC.
+#[test]
+fn a_guest_runs_once_after_the_source_of_its_migration_is_fenced() {
+    for seed in [27_853_324, 27_853_337] {
+        cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
+    }
+}
+
 /// In these, a second node fails during the fencing of the promoted instance's node, or the only survivor is in standby.
 #[test]
 fn faults_during_a_fencing_do_no_harm() {

@@ -147,6 +147,10 @@ impl Controller {
 
     /// Handles a change of the controllers' process group.
     pub fn handle_processes(&mut self, env: &Env<'_>, processes: Processes<'_>) {
+        for peer in self.cx.peers.all().filter(|peer| !processes.running.contains(&peer.id)) {
+            self.lost_migrations.note_departure(env.cib, self.cx.peers.name(peer.id));
+        }
+
         for id in processes.hosts_up {
             self.cx.peers.note_host_up(*id);
         }

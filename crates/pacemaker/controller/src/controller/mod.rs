@@ -19,6 +19,7 @@ use crate::fencing::Fencings;
 use crate::isolation::{Eviction, FinalStop, QuorumLoss, Tenures};
 use crate::join::{self, Admission, Integration};
 use crate::leadership::{Leadership, Role};
+use crate::lost_migrations::LostMigrations;
 use crate::membership::{Peer, Returns};
 use crate::output::Output;
 use crate::shutdown::{Handover, Shutdown};
@@ -65,6 +66,7 @@ pub struct Controller {
     admission: Admission,
     integration: Integration,
     returns: Returns,
+    lost_migrations: LostMigrations,
     /// Nodes that the process group has lost, and that Corosync's membership still lists.
     unreported_losses: BTreeSet<NodeId>,
     exchange: Exchange,
@@ -92,6 +94,7 @@ impl Controller {
             admission: Admission::new(),
             integration: Integration::default(),
             returns: Returns::default(),
+            lost_migrations: LostMigrations::default(),
             unreported_losses: BTreeSet::new(),
             exchange: Exchange::default(),
             discarded: Discarded::default(),

@@ -239,6 +239,7 @@ impl Controller {
             input.set_attr(input.root(), "no-quorum-panic", "1");
         }
         self.transitions.attempts().hide_nodes(&mut input);
+        self.lost_migrations.hide_outdated(&mut input);
 
         let unclean = absent::unclean(&self.cx, env).into_iter().map(|peer| peer.id);
         for id in unclean.chain(self.returns.excluded()) {

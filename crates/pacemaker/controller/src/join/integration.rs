@@ -4,14 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 use cib::Version;
-use cib_model::status::NodeState;
 use pacemaker_wire::own::cib::{Ancestors, LINEAGE};
 use pacemaker_wire::own::controller::{ACCOUNT, CLUSTER_FEATURE_SET};
 use xml::Element;
 
 use super::copies::Copies;
 use super::feature_set::{can_read, feature_set_of, major, newer};
-use super::lost_migrations::LostMigrations;
 use crate::context::{Context, Env};
 use crate::membership::{Join, Peers};
 use crate::message::{Route, body};
@@ -57,7 +55,6 @@ impl JoinIds {
 pub(crate) struct Integration {
     ids: JoinIds,
     copies: Copies,
-    lost_migrations: LostMigrations,
     /// When each node was sent the first offer that it has not answered, or the one that it answered last, in ms.
     offered_ms: BTreeMap<NodeId, u64>,
     /// Joined nodes that run upstream Pacemaker, with their feature sets.
@@ -212,7 +209,7 @@ impl Integration {
 
     /// Replaces a node's history with that in its confirmation. Returns false if the message was not expected.
     pub fn receive_confirmation(
-        &mut self,
+        &self,
         cx: &mut Context,
         env: &Env<'_>,
         from: NodeId,
@@ -231,9 +228,7 @@ impl Integration {
         cx.out.delete(&outdated_history(env, &format!("//node_state[@uname='{}']", cx.peers.name(from))));
         if let Some(state) = body(message).filter(|state| state.name() == "node_state") {
             cx.out.write("status", state.document().extract(state.id()));
-            self.lost_migrations.note(env.cib, cx.peers.name(from), NodeState::new(state));
         }
-        self.lost_migrations.erase_targets(cx);
         true
     }
 

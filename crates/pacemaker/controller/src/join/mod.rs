@@ -7,7 +7,6 @@ mod admission;
 mod copies;
 mod feature_set;
 mod integration;
-mod lost_migrations;
 
 pub(crate) use admission::{Admission, announce, busy_ms, has_stalled, has_state, known_actions};
 pub use admission::{LocalState, TOLD_AT_JOINING};
