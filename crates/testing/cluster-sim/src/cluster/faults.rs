@@ -270,7 +270,7 @@ impl Cluster {
         self.tell(format!("{} is switched off", name(target)));
         self.note_fault(target);
         self.lose_power(target);
-        self.judge(|judge| judge.fencing_ended(target));
+        self.judge_power_cut(target);
         self.checks.shots += 1;
         if self.remotes.nodes.contains_key(&target) {
             let after = self.random.micros(3_000_000, 12_000_000);

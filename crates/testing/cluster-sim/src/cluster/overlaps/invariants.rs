@@ -108,8 +108,7 @@ impl Judge {
     }
 
     /// The target is off, which is the demote that was announced together with the fencing.
-    pub fn fencing_ended(&mut self, target: NodeId) {
-        let Some(fencing) = self.fencings.remove(&target) else { return };
+    fn fencing_ended(&mut self, target: NodeId, fencing: &Fencing) {
         for ((.., operation), announcement) in &mut self.announcements {
             if operation == Task::Demote.as_str() && announcement.at_ms + IN_TRANSIT_MS > fencing.since_ms {
                 announcement.awaited.remove(&target);
@@ -131,6 +130,16 @@ impl Cluster {
     pub(in crate::cluster) fn judge(&mut self, note: impl FnOnce(&mut Judge)) {
         self.forget_replaced_transitions();
         self.judge.as_mut().map(note);
+    }
+
+    /// If the executor of a fencing is gone, the cluster never learns that it has succeeded.
+    pub(in crate::cluster) fn judge_power_cut(&mut self, target: NodeId) {
+        let Some(fencing) = self.judge.as_mut().and_then(|judge| judge.fencings.remove(&target)) else {
+            return;
+        };
+        if self.incarnations(fencing.executor, fencing.life) {
+            self.judge(|judge| judge.fencing_ended(target, &fencing));
+        }
     }
 
     /// The node whose daemon ordered an operation, if that daemon is its latest.
