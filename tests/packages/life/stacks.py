@@ -164,8 +164,8 @@ class Relevo(Stack):
         self.authenticate(host)
         status, screen = self.holder().at_terminal(self.command_for(host, "sudo pcs cluster node add"))
         check(status != 0, f"the addition of an unreachable node has succeeded:\n{screen}")
-        after = configurations()
-        check(after == before, f"the failed addition has changed {before} to {after}:\n{screen}")
+        # Pacemaker reads the node list a moment after its change.
+        wait_for("the earlier configuration and nodes", lambda: configurations() == before, 10, 1)
 
     def remove(self, host: Host) -> None:
         option = "" if host in self.site.running() else " --skip-offline"
