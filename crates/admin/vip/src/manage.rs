@@ -15,7 +15,7 @@ use super::apply::{Detail, is_detail, run_all};
 use super::{Request, SETTLE, fast, layout};
 
 reports! {
-    enum ManageReport {
+    pub(super) enum ManageReport {
         Unknown { name: String } = Other("There is no virtual IP '{name}'; 'relevo vip list' shows them"),
         UnknownNode { name: String, nodes: String } = Other("'{name}' is not one of the nodes {nodes}"),
         Unhealthy { node: String, problem: String } = Other("The address would not stay on {node}: {problem}"),
@@ -25,7 +25,10 @@ reports! {
         RemovesAll { id: String, addresses: String, advice: String } = Other("This removes all addresses of {id}: {addresses}{advice}"),
         Removed { id: String, addresses: String } = Other("Removed {id} ({addresses})"),
         RemovedRest { ids: String } = Other("Removed {ids}"),
-        ServiceKept { id: String } = Other("The cluster still runs {id}. To stop and remove it: pcs resource delete {id}"),
+        ServiceKept { id: String } = Other(
+            "The cluster still runs {id}: it restarts the unit, and stops it in standby and with the cluster. To run it yourself, \
+             stop and remove it with 'pcs resource delete {id}', and then start the unit on each node"
+        ),
     }
 }
 

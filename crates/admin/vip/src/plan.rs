@@ -18,7 +18,7 @@ use xml::Document;
 use super::edit::{Edit, Tie};
 use super::keepalived::Holder;
 use super::layout::{Changes, Layout, Placed};
-use super::manage::{self, node_named};
+use super::manage::{self, ManageReport, node_named};
 use super::request::{Address, TimedCheck, Wanted, is_gateway, shown};
 use super::survey::{self, Problem, Question, Survey};
 use super::{Request, Role, Step, conversion, fast, new_cluster};
@@ -33,7 +33,9 @@ const WAITS_FOR_ALL: &str = "wait_for_all stays on, so a node that boots while i
 reports! {
     pub(super) enum PlanReport {
         NoCluster = Other("This host is in no cluster. To create one, name its nodes, including this host, with --nodes"),
-        OtherNodes { members: String } = Other("This host is already in a cluster of {members}; omit --nodes to add the address to it"),
+        OtherNodes { members: String } = Other(
+            "This host is already in a cluster of {members}; omit --nodes to add the address to it. To add a node, use 'pcs cluster node add'"
+        ),
         Offline { node: String } = Other("{node} is offline and was not inspected. It needs this release of Relevo, and the same services"),
         OnNode { node: String, problem: String } = Other("{node}: {problem}"),
         PrefixesDiffer { ip: String } = Other("The network of {ip} has different prefix lengths on the nodes; give one as {ip}/PREFIX"),
@@ -274,6 +276,11 @@ impl Planner {
                 .push(format!("This replaces the definition: {}", Request::of(existing).shown_command()));
         }
         self.notes.extend(notes(&layout));
+
+        let dropped = existing.as_ref().and_then(VirtualIp::unit).filter(|unit| wanted.unit != Some(*unit));
+        if let Some(service) = dropped.and_then(|unit| manage::with_unit(&before, unit)) {
+            env.warn(ManageReport::ServiceKept { id: service.id().into() });
+        }
         self.ids.push(id);
         Ok(())
     }

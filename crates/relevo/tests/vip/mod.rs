@@ -176,6 +176,8 @@ fn a_failed_step_is_undone_and_a_dead_service_fails_each_kind_of_check() {
     c.ok(holder, "systemctl stop nginx");
     await_on(&c, "172.31.0.100", other);
 
+    assert!(c.ok("nodo1", "relevo vip add 172.31.0.100 --dry-run").contains("The cluster still runs nginx"));
+
     c.ok("nodo1", "pcs cluster config update totem consensus=300 && crm_attribute -G -n dc-deadtime");
     on_both(&c, "grep 'wait_for_all: 0' /etc/corosync/corosync.conf");
     c.ok("nodo1", "pcs stonith create power fence_lab --wait && relevo protect --yes");
