@@ -121,6 +121,12 @@ impl QuorumState {
         self.nodes.iter().any(|node| node.name == name)
     }
 
+    /// Whether the members lose quorum when the configured nodes come to have this many votes.
+    pub fn is_lost_among(&self, configured_votes: u32) -> bool {
+        let votes: u32 = self.nodes.iter().map(|node| node.votes).sum();
+        self.is_quorate && 2 * (votes + self.device_votes) <= configured_votes + self.device_votes
+    }
+
     /// Whether the remaining nodes lose quorum when these nodes leave. If none remain, nothing is lost.
     pub fn is_lost_without(&self, is_leaving: impl Fn(&Voter) -> bool) -> bool {
         let staying: Vec<&Voter> = self.nodes.iter().filter(|node| !is_leaving(node)).collect();

@@ -64,6 +64,12 @@ fn a_node_is_added_or_nothing_changes(c: &Cluster) {
     c.refused(&format!("{add} addr=nodo3"), "the cluster is as it was");
     assert_eq!(state(), before);
 
+    c.ok("nodo2", "pcs cluster stop --force");
+    c.until("nodo1 is alone", |c| c.run("nodo1", "corosync-quorumtool | grep -x 'Nodes: *1'").0 == 0);
+    c.refused(&format!("{add} --skip-offline"), "would lose quorum");
+    c.ok("nodo2", "pcs cluster start --wait");
+    super::await_on(c, "172.31.0.100", "nodo2");
+
     c.ok("nodo1", add);
     assert!(state().contains("ring0_addr: 172.31.0.13"));
 }

@@ -22,6 +22,10 @@ reports! {
     enum AdmissionReport {
         ForeignAddress { node: String, address: String } =
             Other("{node} does not have the address {address}, so Corosync could not start there. Give its own with addr="),
+        QuorumLoss = Other(
+            "Some nodes are offline, so the others would lose quorum until the new node has joined. First start them, or remove \
+             each dead one with 'pcs cluster node remove NODE --skip-offline'"
+        ),
         NotJoined { node: String } = Other("{node} has not joined the other nodes"),
         Undone { node: String } = Other(
             "{node} was not added, and the cluster is as it was. Check that the nodes reach each other on Corosync's UDP ports. \
@@ -64,6 +68,15 @@ pub(super) fn check_addresses(
         }
     }
     Ok(())
+}
+
+/// The vote of the new node counts before that node can cast it.
+pub(super) fn check_quorum(conf: &Section) -> Option<Report> {
+    // A Corosync that does not answer fails the reload, and the addition is undone.
+    let state = QuorumState::local().ok()??;
+    let votes: u32 = conf.nodes().map(|node| node.votes()).sum();
+    let is_lost = state.member_count() < conf.nodes().count() && state.is_lost_among(votes + 1);
+    is_lost.then(|| Report::forceable(AdmissionReport::QuorumLoss))
 }
 
 pub(super) struct Admission<'a> {

@@ -177,6 +177,7 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
         issues.extend(check_without_sbd(request));
     }
     issues.extend(request.startup.check());
+    issues.extend(admission::check_quorum(&conf));
     let qnetd = qdevice::client::server(env.paths, &conf)?;
     issues.extend(
         qnetd.iter().filter(|server| server.token.is_empty()).map(|server| host::not_known(&server.name)),
