@@ -117,9 +117,7 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         timeouts.as_ref().map_or(DETECTION_MS, |now| now.token_ms + now.consensus_ms + FORMING_MS);
     let vote_ms = is_live.then(|| (facts.device_vote_ms)()).flatten().unwrap_or(0);
     let before = places(&cluster);
-    let mut all = services(&cluster, &before);
-    // No client waits for the marker of a virtual IP's check.
-    all.retain(|it| Resource::find(&cib, it.id).and_then(vip::Part::of) != Some(vip::Part::Marker));
+    let all = services(&cluster, &before);
     let mut cases = Vec::new();
     for node in nodes.map_err(wrong)? {
         let is_remote = remote::is_remote(&cluster, &node);
@@ -187,6 +185,10 @@ fn is_device(cluster: &ClusterState, id: &str) -> bool {
 /// The resources that run on one node only or are promoted, with that node and the operation that recovers them. Fence
 /// devices are excluded.
 fn services<'a>(cluster: &ClusterState, places: &'a Places) -> Vec<Service<'a>> {
+    let markers =
+        Resource::all(&cluster.config.cib).filter(|it| vip::Part::of(*it) == Some(vip::Part::Marker));
+    let markers: BTreeSet<&str> = markers.map(Resource::id).collect();
+
     let mut found = Vec::new();
     for (id, on) in places.iter().filter(|(id, _)| !is_device(cluster, id)) {
         for (node, role) in on.iter().filter(|(_, role)| on.len() == 1 || **role == Role::Promoted) {
@@ -194,6 +196,7 @@ fn services<'a>(cluster: &ClusterState, places: &'a Places) -> Vec<Service<'a>> 
                 id,
                 node,
                 back_by: if *role == Role::Promoted { "promote" } else { "start" },
+                is_marker: markers.contains(id.as_str()),
             });
         }
     }
@@ -205,6 +208,8 @@ struct Service<'a> {
     id: &'a str,
     node: &'a str,
     back_by: &'static str,
+    /// No client waits for the marker of a virtual IP's check.
+    is_marker: bool,
 }
 
 /// Whether the operation that would recover a service waits for a loop of orderings.
@@ -251,7 +256,7 @@ fn follow(graph: &Document, all: &[Service<'_>], wait_ms: u64, case: &mut Case) 
     let mut known = BTreeMap::new();
     let last = steps
         .iter()
-        .filter(|(_, step)| service(step).is_some())
+        .filter(|(_, step)| service(step).is_some_and(|id| all.iter().any(|it| it.id == id && !it.is_marker)))
         .map(|(id, _)| (end_ms(&steps, id, &mut known), *id))
         .max();
     case.back = back.into_iter().collect();
@@ -437,7 +442,7 @@ mod tests {
         // web must restart on its node; old starts, but is not promoted.
         let ran =
             [("vip", "n1", "start"), ("web", "n2", "start"), ("db", "n1", "start"), ("old", "n1", "promote")]
-                .map(|(id, node, back_by)| Service { id, node, back_by });
+                .map(|(id, node, back_by)| Service { id, node, back_by, is_marker: false });
         let mut case = Case { node: "n1".into(), has_quorum: true, ..Case::default() };
         follow(&Document::parse(&text).unwrap(), &ran, 10_000, &mut case);
         assert_eq!((case.back.join(" "), case.away.join(" ")), ("db vip web".into(), "old".into()));
@@ -448,6 +453,12 @@ mod tests {
         assert!(without.starts_with("This partition has no quorum") && !without.contains("no downtime"));
         let said = answer(&[case], &[], State::Normal);
         assert!(said.starts_with("If n1 fails, db, vip and web are recovered within 140 s:"), "{said}");
+
+        // A marker is listed, but is not waited for.
+        let ran = ran.map(|it| Service { is_marker: it.id == "web", ..it });
+        let mut case = Case::default();
+        follow(&Document::parse(&text).unwrap(), &ran, 10_000, &mut case);
+        assert_eq!((case.back.join(" "), case.total_ms()), ("db vip web".into(), 130_000));
     }
 
     /// The figures are the configured timeouts: 30 s + 15 s for the connection, 60 s for fencing and 20 s for each operation.
