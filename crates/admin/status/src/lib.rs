@@ -209,10 +209,6 @@ impl Sections {
 /// Information that is not in the CIB.
 #[derive(Debug, Clone, Default)]
 pub struct Outside {
-    /// The state of Pacemaker on this node, as shown ("Pacemaker is running").
-    pub manager_state: Option<String>,
-    /// The same state as a keyword ("running"), for XML.
-    pub manager_word: Option<String>,
     /// Name of this node.
     pub local_node: Option<String>,
     /// What the fencer knows.

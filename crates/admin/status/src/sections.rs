@@ -128,8 +128,7 @@ fn summary(cluster: &ClusterState, show: &Show, wanted: &Sections, outside: &Out
     let mut lines = Vec::new();
     if wanted.stack {
         let stack = any_option(cluster, "cluster-infrastructure").unwrap_or("unknown");
-        let state = outside.manager_state.as_ref().map(|s| format!(" ({s})")).unwrap_or_default();
-        lines.push(format!("Stack: {stack}{state}"));
+        lines.push(format!("Stack: {stack}"));
     }
     if wanted.dc {
         lines.push(dc_line(cluster, show));

@@ -87,8 +87,7 @@ impl Out<'_> {
         let at = self.doc.append(parent, "summary");
         if wanted.stack {
             let kind = sections::any_option(self.cluster, "cluster-infrastructure").unwrap_or("unknown");
-            let stack = self.add(at, "stack", &[("type", kind)]);
-            self.set(stack, "pacemakerd-state", outside.manager_word.as_deref());
+            self.add(at, "stack", &[("type", kind)]);
         }
         if wanted.dc {
             self.dc(at);
