@@ -68,6 +68,9 @@ pub enum EventKind {
         user: String,
         client: String,
         changes: Vec<String>,
+        /// See [`Formatter::main_changes`].
+        #[serde(skip)]
+        main_changes: Vec<String>,
     },
 }
 
@@ -163,8 +166,13 @@ pub(crate) fn of_entry(entry: &Entry, formatter: &mut Formatter) -> Option<Event
             Some((node.clone(), what, failure.clone()))
         }
         Logged::Changed { user, client, node, changes } => {
-            let (user, client, changes) = (user.clone(), client.clone(), changes.clone());
-            Some((node.clone(), EventKind::Configuration { user, client, changes }, None))
+            let what = EventKind::Configuration {
+                user: user.clone(),
+                client: client.clone(),
+                changes: changes.clone(),
+                main_changes: formatter.main_changes(changes),
+            };
+            Some((node.clone(), what, None))
         }
         Logged::FencingRequested { node, action, .. } => {
             let cause = effect.fence_cause.clone().unwrap_or(FenceCause::Unknown);

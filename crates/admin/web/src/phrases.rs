@@ -335,8 +335,8 @@ pub fn event(l: Language, event: &Event) -> String {
         }
         EventKind::Quorum { has: true } => say!(l, "Quorum was acquired.", "Se obtuvo el quórum."),
         EventKind::Quorum { has: false } => say!(l, "Quorum was lost.", "Se perdió el quórum."),
-        EventKind::Configuration { user, client, changes } => {
-            let changes = changes.iter().map(|stored| change(l, stored)).collect::<Vec<_>>().join(", ");
+        EventKind::Configuration { user, client, main_changes, .. } => {
+            let changes = main_changes.iter().map(|stored| change(l, stored)).collect::<Vec<_>>().join(", ");
             say!(
                 l,
                 "{user} changed the configuration ({client} on {node}): {changes}.",

@@ -76,6 +76,29 @@ impl Formatter {
         }
     }
 
+    /// The stored changes, without the helpers and constraints that come and go with a virtual IP.
+    #[must_use]
+    pub fn main_changes(&self, changes: &[String]) -> Vec<String> {
+        let mut main = Vec::new();
+        let mut has_service = false;
+        for change in changes {
+            if let Change::Element { element, .. } = Change::from_stored(change)
+                && let Some(id) = element.id
+            {
+                let is_generated =
+                    element.name.starts_with("rsc_") && id.starts_with(cib_model::vip::CONSTRAINT_PREFIX);
+                if is_generated || self.helpers.contains(id.strip_suffix("-clone").unwrap_or(&id)) {
+                    continue;
+                }
+                has_service |= element.name == "primitive";
+            }
+            main.push(change.clone());
+        }
+
+        // When a virtual IP is only modified, its helpers are what has changed.
+        if has_service { main } else { changes.to_vec() }
+    }
+
     /// Formats an entry as one line.
     pub fn format(&mut self, entry: &Entry) -> String {
         one_line(&self.sentence(entry))
@@ -132,8 +155,11 @@ impl Formatter {
                 done(resource, operation, node, &seconds(*took_ms), &effect) + until
             }
             Event::Changed { user, client, node, changes } => {
-                let changes: Vec<String> =
-                    changes.iter().map(|change| Change::from_stored(change).to_string()).collect();
+                let changes: Vec<String> = self
+                    .main_changes(changes)
+                    .iter()
+                    .map(|change| Change::from_stored(change).to_string())
+                    .collect();
                 format!("{user} on {node} ({client}) changed: {}", changes.join(", "))
             }
             Event::FencingRequested { node, action, .. } => {
@@ -400,6 +426,19 @@ mod tests {
             active: None,
             interval_ms: None,
         }
+    }
+
+    #[test]
+    fn a_new_virtual_ip_is_one_change() {
+        let formatter = Formatter { helpers: ["vip-check".into()].into(), ..Formatter::default() };
+        let changes = [
+            "primitive vip created",
+            "clone vip-check-clone created",
+            "rsc_location relevo-vip-check created",
+        ]
+        .map(String::from);
+        assert_eq!(formatter.main_changes(&changes), changes[..1]);
+        assert_eq!(formatter.main_changes(&changes[1..]), changes[1..]);
     }
 
     #[test]

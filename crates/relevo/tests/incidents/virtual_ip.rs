@@ -45,7 +45,7 @@ fn a_failing_check_is_shown_everywhere() {
 
     o.c.ok("nodo2", "touch /run/sick");
     check(&["CLUSTER WARNING", "the check of vip failed on nodo2", "exit 1"]);
-    page("manage/resource?id=vip", &["Unhealthy", "exit status 1", ">Degraded<", "!Move here"]);
+    page("manage/resource?id=vip", &["Unhealthy", "exit status 1", ">Degraded<", "!Move here", "!vip-check"]);
     o.until_says("nodo1", "relevo status", &["/usr/bin/test: ", "none", "repair the service on nodo2"]);
     o.until_says("nodo1", "relevo what-if --standby nodo1", &["a check fails on nodo2", "!vip-"]);
     let warning = "A health check of vip fails on nodo2";
@@ -66,7 +66,7 @@ fn a_failing_check_is_shown_everywhere() {
     o.c.everywhere("rm /run/sick");
     o.until_says("host", "tail -n 2 /run/inbox/hook", &["RESOLVED cluster1: vip was down for"]);
     o.until_says("nodo1", "relevo events --failures", &["vip on nodo2: the check failed: ", "exit status 1"]);
-    o.until_says("nodo1", "relevo events | grep -v changed:", &["the check passes again", "!vip-check"]);
+    o.until_says("nodo1", "relevo events", &["the check passes again", "!vip-check"]);
     a_reader_has_no_controls(&o);
 
     page("manage?do=update&resource=vip", &["Edit the virtual IP", "value=\"/usr/bin/test"]);

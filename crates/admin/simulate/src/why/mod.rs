@@ -91,6 +91,12 @@ pub struct Step {
 }
 
 impl Step {
+    /// Whether the score comes from a helper of the same virtual IP, which an explanation does not name.
+    pub fn is_from_helper(&self) -> bool {
+        matches!(self.reason.kind, ReasonKind::Colocation(_))
+            && self.reason.cause.starts_with(cib_model::vip::CONSTRAINT_PREFIX)
+    }
+
     fn new(schedule: &Schedule, resource: ResourceIdx, node: NodeIdx, step: ScoreStep) -> Step {
         Step {
             reason: causes::of_score(schedule, resource, node, step.reason),

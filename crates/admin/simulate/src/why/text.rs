@@ -3,7 +3,6 @@
 use std::fmt::Write;
 
 use base::{INFINITY, Task};
-use cib_model::vip::CONSTRAINT_PREFIX;
 use scheduler::plan::Phase;
 use status::Remedy;
 
@@ -202,9 +201,7 @@ fn node(out: &mut String, NodeGroup { nodes, place, steps }: &NodeGroup<'_>) {
 
 fn write_steps<'a>(out: &mut String, steps: impl IntoIterator<Item = &'a Step>) {
     for step in steps {
-        if matches!(step.reason.kind, ReasonKind::Colocation(_))
-            && step.reason.cause.starts_with(CONSTRAINT_PREFIX)
-        {
+        if step.is_from_helper() {
             let cause = step
                 .origin
                 .as_ref()

@@ -277,10 +277,13 @@ fn placement(snapshot: &Snapshot, answer: &Answer, is_open: bool, view: &View, v
             .filter(|step| step.from != step.to && step.reason.kind != why::ReasonKind::DefaultScore);
         let mut reasons: Vec<String> =
             group.place.unusable.iter().map(|reason| reason.kind.text(l)).collect();
-        reasons.extend(steps.map(|step| {
-            step.origin
-                .as_ref()
-                .map_or_else(|| cause(l, snapshot, &step.reason), |origin| origin.kind.text(l))
+        reasons.extend(steps.map(|step| match &step.origin {
+            Some(origin) if step.is_from_helper() => origin.kind.root().text(l),
+            Some(origin) => origin.kind.text(l),
+            None if step.is_from_helper() => {
+                say!(l, "the other parts of the virtual IP", "las demás partes de la IP virtual")
+            }
+            None => cause(l, snapshot, &step.reason),
         }));
         reasons.dedup();
         let reasons =
