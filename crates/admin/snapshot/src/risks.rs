@@ -28,6 +28,7 @@ pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, trials: &Trials<'_>)
     let mut missing_agents = missing_agents::all(snapshot, cib.root_element());
     if !snapshot.is_maintenance && snapshot.has_quorum {
         found.extend(quorum(snapshot));
+        found.extend(snapshot.health.has_unknown_failover().then(unchecked_failover));
         found.extend(failover_risks(snapshot, cib, trials, &mut missing_agents));
     }
     found.extend(missing_agents);
@@ -47,6 +48,18 @@ fn quorum(snapshot: &Snapshot) -> Option<Finding> {
         "Si falla un nodo más, el clúster perderá el quórum y detendrá sus recursos"
     );
     is_tight.then(|| Finding::notice(Code::LastVote, "", summary, Remedy::ShowQuorum))
+}
+
+fn unchecked_failover() -> Finding {
+    let summary = text!(
+        "In a cluster of this size, the health does not tell whether the services can fail over",
+        "En un clúster de este tamaño, la salud no indica si los servicios pueden conmutar"
+    );
+    let remedy = text!(
+        "relevo failover-time tries the loss of each node",
+        "relevo failover-time simula la pérdida de cada nodo"
+    );
+    Finding::notice(Code::FailoverUnchecked, "", summary, Remedy::Manual(remedy))
 }
 
 /// The resources that could not run anywhere if their current node failed.

@@ -62,6 +62,8 @@ codes! {
             "Un recurso funciona, pero está degradado";
         Displaced = "displaced", Resource, "A resource is not on its preferred node",
             "Un recurso no está en su nodo preferido";
+        FailoverUnchecked = "failover-unchecked", Cluster, "The cluster is too large to check failovers",
+            "El clúster es demasiado grande para comprobar las conmutaciones";
         FenceAction = "fence-action", Resource, "A fence device has the 'action' option",
             "Un dispositivo de fencing tiene la opción 'action'";
         FenceAgents = "fence-agents", Node, "No fence agents are installed",

@@ -233,12 +233,18 @@ impl Health {
         self.problems_of(resource).find(|it| it.is_failed_check() && it.node.as_deref() == Some(node))
     }
 
+    #[must_use]
+    pub fn has_unknown_failover(&self) -> bool {
+        self.primitives.values().any(|it| it.failover == Failover::Unknown)
+    }
+
     /// The level and the worst problems in one line.
     #[must_use]
     pub fn summary(&self) -> String {
         let level = self.level.name();
         let named: Vec<String> = self.problems.iter().take(NAMED_MAX).map(ToString::to_string).collect();
         match self.problems.len() {
+            0 if self.has_unknown_failover() => format!("{level} (failover is not checked at this size)"),
             0 if !self.accepted.is_empty() => format!("{level} (silenced problems: {})", self.accepted.len()),
             0 => level.into(),
             1..=NAMED_MAX => format!("{level}: {}", named.join("; ")),

@@ -289,6 +289,14 @@ mod tests {
     }
 
     #[test]
+    fn an_unchecked_failover_is_a_warning() {
+        let warns = |count| {
+            render(&cluster(count, "n1"), 16, false).join("\n").contains("Warning: In a cluster of this size")
+        };
+        assert_eq!([2, 1_000].map(warns), [false, true]);
+    }
+
+    #[test]
     fn long_names_fit_80_columns_and_colour_changes_no_text() {
         let snapshot = cluster(2, &"n".repeat(90));
         let lines = render(&snapshot, 16, false);
