@@ -106,6 +106,7 @@ fn an_address_that_the_network_manager_will_take_is_named_on_every_node() {
     let line = said(&c).unwrap_or_default();
     let remedy = line.split_once("Next: ").map(|(_, remedy)| remedy.to_string()).unwrap_or_default();
     assert!(c.run(&active, "relevo doctor --local").1.contains(&remedy), "{remedy}");
+    assert_eq!(c.run(&active, "relevo doctor").1.matches(&remedy).count(), 1);
 
     // Run the suggested command unchanged except for the directory, because a lab shares /etc/systemd with the machine.
     let setting = remedy.strip_suffix(" && networkctl reload").expect("a running networkd has to be told");

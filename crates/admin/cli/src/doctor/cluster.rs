@@ -42,7 +42,7 @@ pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Ch
 }
 
 /// The findings of the running cluster. Risks, and what an administrator has asked for, go to `warnings` and fail no check.
-pub(super) fn running(warnings: &mut Vec<String>) -> Vec<Check> {
+pub(super) fn running(of_hosts: &[Check], warnings: &mut Vec<String>) -> Vec<Check> {
     let overview = match live::connect("relevo doctor", "") {
         Ok(overview) => overview,
         Err(error) => {
@@ -65,17 +65,15 @@ pub(super) fn running(warnings: &mut Vec<String>) -> Vec<Check> {
     }
 
     for finding in &snapshot.findings {
+        let check = Check::of(finding);
         match finding.code {
             // The checks of the hosts and of their settings include these.
             Code::Boot | Code::FenceRace | Code::FencingSetup => {}
-            Code::Stopped => checks.push(Check::of(finding)),
-            Code::Protection if snapshot.protection.as_ref().is_some_and(is_broken) => {
-                checks.push(Check::of(finding))
-            }
-            _ if finding.problems.iter().any(|it| it.origin == Origin::Fault) => {
-                checks.push(Check::of(finding))
-            }
+            Code::Stopped => checks.push(check),
+            Code::Protection if snapshot.protection.as_ref().is_some_and(is_broken) => checks.push(check),
+            _ if finding.problems.iter().any(|it| it.origin == Origin::Fault) => checks.push(check),
             _ if finding.is_repeat => {}
+            _ if check.key.is_some() && of_hosts.iter().any(|it| it.key == check.key) => {}
             _ => warnings.push(finding.line()),
         }
     }

@@ -164,7 +164,7 @@ fn run(call: &Call) -> i32 {
     }
     findings.extend(hazards(sbd));
     if is_for_cluster && is_live {
-        findings.extend(cluster::running(&mut warnings));
+        findings.extend(cluster::running(&findings, &mut warnings));
     }
     findings.iter().for_each(Check::print);
     let is_healthy = findings.iter().all(|found| found.remedy.is_none());
@@ -195,8 +195,8 @@ fn print_timeouts(timeouts: &Detection) {
     for line in [Some(detection::timeout(timeouts)), detection::stalls(timeouts)].into_iter().flatten() {
         sys::outln!("✓ {line}");
     }
-    if let Some(detection::Warning { text, remedy }) = detection::warning(timeouts) {
-        sys::outln!("! {text}\n    {remedy}");
+    if let Some(warning) = detection::warning(timeouts) {
+        sys::outln!("! {warning}");
     }
 }
 
@@ -299,13 +299,12 @@ fn print_json(
     sbd: Option<SbdState>,
     timeouts: Option<&Detection>,
 ) -> i32 {
-    let now_ms = i64::try_from(sys::clock::realtime_ns() / 1_000_000).unwrap_or(i64::MAX);
     let is_healthy = findings.iter().chain(&hazards).all(|found| found.remedy.is_none());
     let sbd = Some(sbd.as_ref().map(SbdState::to_string).unwrap_or_default());
     let detection = timeouts.map(detection::json);
     let report = Report {
         version: env!("CARGO_PKG_VERSION").into(),
-        now_ms,
+        now_ms: snapshot::incidents::now_ms(),
         findings,
         detection,
         sbd,

@@ -9,6 +9,7 @@ use base::NodeId;
 use corosync_client::{Cfg, Cmap, Map};
 use fencer::sbd::SbdState;
 use snapshot::hazards::NodeSbd;
+use snapshot::incidents::now_ms;
 use snapshot::{Code, Silenced};
 
 use super::{CONFIGURATION, Check, Report, failed, passed};
@@ -115,10 +116,6 @@ pub(super) fn look(
         );
     }
     all
-}
-
-fn now_ms() -> i64 {
-    i64::try_from(sys::clock::realtime_ns() / 1_000_000).unwrap_or(i64::MAX)
 }
 
 /// The problems in a node's own report. `asked_ms` is the local time span of the request.

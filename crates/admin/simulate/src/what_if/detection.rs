@@ -7,12 +7,6 @@ use serde_json::{Value, json};
 /// A stall of this share of the token timeout, in percent, deserves a warning.
 const CLOSE_PERCENT: u64 = 50;
 
-/// A stall that came close to the token timeout, and what to do about it.
-pub struct Warning {
-    pub text: String,
-    pub remedy: String,
-}
-
 /// Which token timeout is in force, and why.
 pub fn timeout(detection: &Detection) -> String {
     let reason = match detection.reason {
@@ -51,26 +45,21 @@ fn is_close(detection: &Detection, stall: &Stall) -> bool {
 }
 
 /// A warning about the longest stall, if it came close to the token timeout or exceeded it.
-pub fn warning(detection: &Detection) -> Option<Warning> {
+pub fn warning(detection: &Detection) -> Option<String> {
     let longest = detection.stalls.iter().max_by_key(|stall| stall.longest_ms)?;
     is_close(detection, longest).then(|| {
         let (Stall { node, longest_ms }, token_ms) = (longest, detection.token_ms);
         let suggested_ms = (longest_ms * 3).next_multiple_of(1_000);
-        Warning {
-            text: format!(
-                "{node} has seen a stall of {longest_ms} ms, and the token timeout is {token_ms} ms"
-            ),
-            remedy: format!(
-                "find the cause, or raise the timeout: pcs cluster config update totem token={suggested_ms}"
-            ),
-        }
+        format!(
+            "{node} has seen a stall of {longest_ms} ms, and the token timeout is {token_ms} ms. Next: find the \
+             cause, or raise the timeout: pcs cluster config update totem token={suggested_ms}"
+        )
     })
 }
 
 /// All of the above as lines.
 pub fn text(detection: &Detection) -> String {
-    let warning =
-        warning(detection).map(|Warning { text, remedy }| format!("Warning: {text}. Next: {remedy}"));
+    let warning = warning(detection).map(|text| format!("Warning: {text}"));
     let lines = [Some(timeout(detection)), stalls(detection), warning];
     lines.into_iter().flatten().map(|line| line + "\n").collect()
 }
