@@ -94,7 +94,7 @@ pub fn list(env: &mut Env<'_>) -> Result<Listing, Error> {
     let snapshot = if env.store.is_live() {
         snapshot::live::snapshot(&crate::status::overview(env)?)
     } else {
-        Snapshot::new(&cib, &snapshot::Outside { now_s: sys::clock::now_s(), ..Default::default() })
+        Snapshot::new(&cib, &snapshot::Outside::now())
     };
     let snapshot = snapshot.map_err(|error| crate::store::StoreError::Unreadable(error.to_string()))?;
     let warnings = snapshot.findings.iter().filter(|it| it.is_warning);

@@ -12,7 +12,7 @@ use health::Facts;
 use health::incidents::{CURRENT_FILE, DIRECTORY, FACTS_FILE, TABLE_FILE};
 use serde::de::DeserializeOwned;
 
-use crate::{Resource, log_files};
+use crate::{Resource, Snapshot, log_files};
 
 /// The most open incidents that `pcs status` shows, and the lines of an agent's errors for each.
 const SHOWN_MAX: usize = 5;
@@ -74,14 +74,6 @@ impl Published {
     pub fn current(&self, now_ms: i64) -> Vec<Incident> {
         incident::current(self.table.incidents(), now_ms)
     }
-
-    /// The lines for those incidents in `pcs status`.
-    pub fn status_lines(&self) -> Vec<String> {
-        if self.is_hidden {
-            return vec!["Incidents: unknown, because they cannot be read".into()];
-        }
-        status_lines(&self.current(now_ms()), now_ms())
-    }
 }
 
 /// The daemons of releases up to 0.2.0 publish nothing, and keep running after an installation. Their incidents are in the log.
@@ -128,9 +120,15 @@ pub fn all(entries: &[Entry], is_running: bool) -> io::Result<Vec<Incident>> {
     Ok(all)
 }
 
-fn status_lines(incidents: &[Incident], now_ms: i64) -> Vec<String> {
+/// The current incidents in `pcs status`.
+pub fn status_lines(snapshot: &Snapshot) -> Vec<String> {
+    if snapshot.are_incidents_unknown {
+        return vec!["Incidents: unknown, because they cannot be read".into()];
+    }
+
+    let now_ms = now_ms();
     let age = |at_ms: i64| duration(u64::try_from(now_ms.saturating_sub(at_ms)).unwrap_or(0));
-    let (open, ended): (Vec<_>, Vec<_>) = incidents.iter().partition(|incident| incident.is_open());
+    let (open, ended): (Vec<_>, Vec<_>) = snapshot.incidents.iter().partition(|incident| incident.is_open());
     let mut lines = Vec::new();
     for incident in open.iter().take(SHOWN_MAX) {
         lines.push(format!("Open for {}: {}", age(incident.began_ms), incident.headline(now_ms)));

@@ -208,8 +208,17 @@ pub struct Outside {
     pub lost_changes: Vec<pacemaker_client::LostChanges>,
     /// The names of the facts that could not be read.
     pub unread: Vec<base::Text>,
-    /// The caller does not read the health, so the scheduler need not be run for it.
-    pub omits_health: bool,
+}
+
+impl Outside {
+    /// Only the present time and the local zone.
+    pub fn now() -> Outside {
+        Outside {
+            now_s: sys::clock::now_s(),
+            zone: Zone::Local(sys::clock::utc_offset_s),
+            ..Outside::default()
+        }
+    }
 }
 
 impl Snapshot {
@@ -247,14 +256,7 @@ impl Snapshot {
         // The scheduler's own state anticipates its decisions, such as a fencing for a lost ticket.
         let cluster = ClusterState::read(cib.clone(), &options);
         let mut snapshot = Snapshot::read(cib, &cluster, outside);
-        if outside.omits_health
-            && !resources::wants_reasons(&snapshot.resources)
-            && !warnings::may_be_displaced(&snapshot)
-        {
-            snapshot.find(&cluster, None, &Trials::new(&cluster), outside);
-        } else {
-            snapshot.assess(&cluster, &schedule(cib.clone(), &options)?, outside);
-        }
+        snapshot.assess(&cluster, &schedule(cib.clone(), &options)?, outside);
         Ok(snapshot)
     }
 
@@ -273,7 +275,7 @@ impl Snapshot {
         self.health = Health::with_trials(schedule, &facts, &trials);
         resources::give_reasons(&mut self.resources, schedule);
         resources::give_health(&mut self.resources, &self.health);
-        self.find(cluster, Some(schedule), &trials, outside);
+        self.find(cluster, schedule, &trials, outside);
     }
 
     /// Everything but the health, the reasons and the findings.
@@ -327,13 +329,7 @@ impl Snapshot {
     }
 
     /// Makes the list of findings.
-    fn find(
-        &mut self,
-        cluster: &ClusterState,
-        schedule: Option<&Schedule>,
-        trials: &Trials<'_>,
-        outside: &Outside,
-    ) {
+    fn find(&mut self, cluster: &ClusterState, schedule: &Schedule, trials: &Trials<'_>, outside: &Outside) {
         let cib = &cluster.config.cib;
         let ring = outside.ring.as_ref();
         let mut found = warnings::quorum(self, outside);
@@ -348,20 +344,19 @@ impl Snapshot {
         found.extend(hazards::find(cluster, ring, &hazards::published(cluster)));
         found.extend(ring.and_then(|ring| warnings::fence_race(cluster, ring)));
         found.extend(ring.and_then(|ring| hazards::waits_needlessly(cluster, ring)));
-        found.extend(schedule.into_iter().flat_map(warnings::displaced));
+        found.extend(warnings::displaced(schedule));
         found.extend(warnings::local(self, outside));
         found.extend(risks::all(self, cib, trials));
         found.extend(warnings::risky_devices(cib));
         found.extend(warnings::unknown(outside));
 
-        if let Some(schedule) = schedule {
-            // In a CIB that ACLs have filtered, constraints seem to refer to missing resources.
-            if cib.root_element().attr("epoch").is_some() {
-                found.extend(warnings::configuration_errors(&schedule.state, &schedule.constraints));
-            }
-            let stopped = causes::stopped(self, schedule, &mut found);
-            found.extend(stopped);
+        // In a CIB that ACLs have filtered, constraints seem to refer to missing resources.
+        if cib.root_element().attr("epoch").is_some() {
+            found.extend(warnings::configuration_errors(&schedule.state, &schedule.constraints));
         }
+
+        let stopped = causes::stopped(self, schedule, &mut found);
+        found.extend(stopped);
         causes::drop_consequences(&mut found);
         for finding in &mut found {
             causes::name_check(finding, &self.health);

@@ -51,8 +51,6 @@ impl Facts {
         }
 
         Outside {
-            now_s: sys::clock::now_s(),
-            zone: Zone::Local(sys::clock::utc_offset_s),
             cluster_name: self.cluster_name.clone(),
             hosts: self.hosts.clone(),
             votes: self.votes,
@@ -63,7 +61,7 @@ impl Facts {
             published: self.published.clone(),
             lost_changes: pacemaker_client::lost_changes(),
             unread,
-            omits_health: false,
+            ..Outside::now()
         }
     }
 }
@@ -74,14 +72,12 @@ impl Facts {
 /// If the document is not a supported CIB.
 pub fn snapshot(overview: &Overview) -> Result<Snapshot, scheduler::Error> {
     let outside = facts(Some(overview)).map(|facts| facts.outside()).unwrap_or_else(|| Outside {
-        now_s: sys::clock::now_s(),
-        zone: Zone::Local(sys::clock::utc_offset_s),
         published: Published::read(),
         // A remote node has no such file.
         unread: Vec::from_iter(
             std::path::Path::new(corosync_conf::PATH).exists().then(|| corosync_conf::PATH.into()),
         ),
-        ..Outside::default()
+        ..Outside::now()
     });
     Snapshot::new(&Arc::new(overview.cib.clone()), &outside)
 }

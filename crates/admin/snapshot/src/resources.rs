@@ -366,10 +366,6 @@ fn needs_reason(resource: &Resource) -> bool {
     resource.collection == Collection::None && resource.state == State::Stopped
 }
 
-pub(crate) fn wants_reasons(all: &[Resource]) -> bool {
-    all.iter().any(|one| needs_reason(one) || wants_reasons(&one.members))
-}
-
 pub(crate) fn give_health(all: &mut [Resource], health: &Health) {
     for one in all {
         one.health = health.services.get(&one.id).copied();

@@ -322,20 +322,6 @@ pub fn configuration_errors(
     found
 }
 
-/// Whether the scheduler has to be run. It does not if every resource runs on the node that its constraint prefers.
-pub(crate) fn may_be_displaced(snapshot: &Snapshot) -> bool {
-    let is_second = |place: &crate::Place| place.role == Role::Unpromoted;
-    snapshot.resources.iter().any(|one| !one.places.is_empty() && one.places.iter().all(is_second))
-        || snapshot.constraints.iter().filter(|rule| !rule.is_against()).any(|rule| match &rule.kind {
-            Kind::Location { resource, node: Some(node), .. } => snapshot
-                .resource(&resource.id)
-                .is_none_or(|one| one.places.iter().all(|place| place.node != *node || is_second(place))),
-            Kind::Location { .. } => true,
-            Kind::Sets { of, .. } => of == "location",
-            _ => false,
-        })
-}
-
 /// The resources that are not on their preferred nodes, unless stickiness or a colocation keeps them away as configured,
 /// and the clones without a promoted instance.
 pub(crate) fn displaced(decision: &Schedule) -> Vec<Finding> {

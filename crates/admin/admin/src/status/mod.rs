@@ -9,8 +9,7 @@ use corosync_client::{Cmap, Value};
 use pacemaker_client::Overview;
 use scheduler::{ClusterState, Settings};
 use snapshot::health::Health;
-use snapshot::incidents::{self, Published};
-use snapshot::{Code, Silenced};
+use snapshot::{Code, Silenced, incidents};
 use status::{Notice, Outside, Sections, Show, tree};
 use xml::Document;
 
@@ -122,23 +121,24 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let name =
         if is_live || request.has_own_corosync_conf { configured.or(copy) } else { copy.or(configured) };
     let mut lines = vec![format!("Cluster name: {}", name.unwrap_or_default())];
+
+    // Upstream's part of the status is shown even if the scheduler does not support the CIB.
+    let snapshot = if is_live && !request.is_plain { snapshot::live::snapshot(&overview).ok() } else { None };
+    let mut incidents = Vec::new();
+    if let Some(snapshot) = snapshot.as_ref().filter(|_| request.is_on_terminal) {
+        lines.push(format!("Health: {}", snapshot.health.summary()));
+        incidents = incidents::status_lines(snapshot);
+    }
+
     let daemons = daemons
         .map(|[active, enabled]| active.finish().into_iter().zip(enabled.finish()).collect::<Vec<_>>());
     let has_sbd = daemons.as_ref().and_then(|all| all.last()).is_some_and(|(is_active, _)| *is_active);
-    let published = if is_live && request.is_on_terminal { Published::read() } else { Published::default() };
-    if is_live
-        && request.is_on_terminal
-        && !request.is_plain
-        && let Ok(health) = snapshot::live::health(overview.cib.clone(), published.facts.clone())
-    {
-        lines.push(format!("Health: {}", health.summary()));
-    }
-    let mut incidents = published.status_lines();
     let cluster = unpack(&overview);
     let fencing = status::fencing::known(overview.fence_history("pcs"));
+
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
     let silenced = Silenced::of(&overview.cib);
-    if overview.manager.is_some() {
+    if overview.manager.is_some() && !request.is_plain {
         let notices = status::notices(&cluster, || fencing.clone());
         let is_accepted =
             !cluster.config.options.fencing_enabled && silenced.covers(&Code::Protection.of(""));
@@ -146,22 +146,14 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
             notices.iter().filter(|notice| !(is_accepted && matches!(notice, Notice::Unprotected(_))));
         warnings.extend(shown.map(ToString::to_string));
     }
-    let items = status::sections(&cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
     warnings.extend(warnings::errors(&overview.cib, &cluster));
-    if let Some(daemons) = &daemons {
-        // Corosync and Pacemaker are the first two.
-        let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
-        warnings.extend(warnings::of_running_cluster(env, &overview.cib, is_started, published));
-    }
+    warnings.extend(snapshot.iter().flat_map(|it| warnings::of_running_cluster(it, request.is_on_terminal)));
     let keys: Vec<String> = silenced.keys().map(ToString::to_string).collect();
-    if detail && !keys.is_empty() {
+    if detail && !keys.is_empty() && !request.is_plain {
         warnings.push(format!("Silenced warnings: {} (see 'relevo warnings')", keys.join(", ")));
     }
-    if request.is_plain {
-        incidents.clear();
-        warnings = warnings::of_configuration(&overview.cib, has_sbd);
-        warnings.extend(warnings::errors(&overview.cib, &cluster));
-    }
+
+    let items = status::sections(&cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
     for (title, section) in [("INCIDENTS:", &incidents), ("WARNINGS:", &warnings)] {
         if !section.is_empty() {
             lines.push(format!("\n{title}\n{}", section.join("\n")));

@@ -1,13 +1,12 @@
 //! The WARNINGS section of `pcs status`.
 
-use base::iso8601::Zone;
 use cib_model::find;
 use scheduler::ClusterState;
 use simulate::why::ReasonKind;
-use snapshot::{Code, Finding, Silenced};
+use snapshot::{Code, Finding, Silenced, Snapshot};
+use status::protection::Verdict;
 use xml::Document;
 
-use crate::Env;
 use crate::constraint::moved_resources;
 use crate::report::quoted_list;
 use crate::resource::bundle;
@@ -74,30 +73,11 @@ pub(super) fn errors(cib: &Document, cluster: &ClusterState) -> Vec<String> {
     errors.iter().map(|error| format!("error: {error}")).collect()
 }
 
-/// The warnings about a running cluster that the rest of `pcs status` lacks. `is_started` tells whether the cluster starts at boot
-/// on this node.
-pub(super) fn of_running_cluster(
-    env: &mut Env<'_>,
-    cib: &Document,
-    is_started: bool,
-    published: snapshot::incidents::Published,
-) -> Vec<String> {
-    let (votes, ring) = (snapshot::live::votes(), snapshot::live::ring());
-    // A remote node has no Corosync to enable.
-    let stays_off = if is_started || ring.is_none() { None } else { env.local_node().ok() };
-    let lost_changes = pacemaker_client::lost_changes();
-    let outside =
-        snapshot::Outside { votes, ring, lost_changes, stays_off, published, ..snapshot::Outside::default() };
-    advice(cib, outside)
-}
-
-/// Why resources are stopped, grouped by cause, each with a remedy; then the risks of the next node failure.
-fn advice(cib: &Document, outside: snapshot::Outside) -> Vec<String> {
-    let zone = Zone::Local(sys::clock::utc_offset_s);
-    let now_s = sys::clock::now_s();
-    let outside = snapshot::Outside { now_s, zone, omits_health: true, ..outside };
-    let Ok(snapshot) = snapshot::Snapshot::new(&std::sync::Arc::new(cib.clone()), &outside) else {
-        return Vec::new();
+/// The findings that the rest of `pcs status` lacks.
+pub(super) fn of_running_cluster(snapshot: &Snapshot, is_on_terminal: bool) -> Vec<String> {
+    let failed_device = match snapshot.protection.as_ref().map(|it| &it.verdict) {
+        Some(Verdict::DeviceFailed { device, .. }) => Some(device),
+        _ => None,
     };
 
     let is_new = |finding: &&Finding| match finding.code {
@@ -114,9 +94,11 @@ fn advice(cib: &Document, outside: snapshot::Outside) -> Vec<String> {
         | Code::Configuration => false,
         // This is upstream's default for a pair.
         Code::WaitForAll => false,
+        // Like the health and the incidents, these are not for scripts.
+        Code::Notification | Code::FailoverUnchecked => is_on_terminal,
         _ if finding.reason() == Some(&ReasonKind::NoFenceDevices) => false,
         Code::Stopped if matches!(finding.reason(), Some(ReasonKind::NoQuorum { .. })) => !finding.is_repeat,
-        Code::Stopped => !finding.resources.iter().all(|id| snapshot.is_failing_device(id)),
+        Code::Stopped => !finding.resources.iter().all(|id| Some(id) == failed_device),
         _ => finding.is_warning && !finding.is_repeat,
     };
     snapshot.findings.iter().filter(is_new).map(Finding::line).collect()
@@ -203,7 +185,8 @@ mod tests {
             state("1"),
             state("2")
         );
-        let lines = advice(&Document::parse(&text).unwrap(), Default::default());
+        let snapshot = Snapshot::new(&Document::parse(&text).unwrap().into(), &Default::default()).unwrap();
+        let lines = of_running_cluster(&snapshot, false);
         assert_eq!(lines.len(), 1, "{lines:?}");
         assert!(
             lines[0].starts_with("a cannot run: ") && lines[0].ends_with("Next: pcs resource clear a"),

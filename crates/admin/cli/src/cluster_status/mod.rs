@@ -7,7 +7,6 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use base::ExitCode;
-use base::iso8601::Zone;
 use pacemaker_client::Place;
 use serde_json::json;
 use snapshot::health::{Health, Level};
@@ -71,12 +70,7 @@ fn read() -> Result<Snapshot, Box<dyn std::error::Error>> {
         return Ok(live::snapshot(&overview)?);
     }
 
-    let outside = Outside {
-        now_s: sys::clock::now_s(),
-        zone: Zone::Local(sys::clock::utc_offset_s),
-        ..Outside::default()
-    };
-    Ok(Snapshot::new(&overview.cib.into(), &outside)?)
+    Ok(Snapshot::new(&overview.cib.into(), &Outside::now())?)
 }
 
 fn is_terminal() -> bool {
