@@ -69,11 +69,26 @@ impl Formatter {
     #[must_use]
     pub fn helper_of(&self, entry: &Entry) -> Option<&String> {
         match &entry.event {
-            Event::Operation { resource: id, failure: None, .. }
-            | Event::Found { resource: id, .. }
-            | Event::Attribute { name: id, .. } => self.helpers.get(id),
+            Event::Operation { resource: id, failure: None, .. } | Event::Found { resource: id, .. } => {
+                self.helpers.get(id)
+            }
+            // A new virtual IP gets its checks in a change of their own.
+            Event::Changed { changes, .. } => {
+                changes.iter().map(|it| self.created_check(it)).collect::<Option<Vec<_>>>()?.pop()
+            }
+            // A check also publishes attributes such as `ID-unit`.
+            Event::Attribute { name, .. } => {
+                self.helpers.get(name).or_else(|| self.helpers.get(name.rsplit_once('-')?.0))
+            }
             _ => None,
         }
+    }
+
+    fn created_check(&self, change: &str) -> Option<&String> {
+        let Change::Element { element, action: ChangeAction::Created } = Change::from_stored(change) else {
+            return None;
+        };
+        self.helpers.get(element.id?.strip_suffix("-clone")?)
     }
 
     /// The stored changes, without the helpers and constraints that come and go with a virtual IP.
