@@ -51,13 +51,18 @@ impl Snapshot {
                 _ => Severity::Degraded,
             };
             let lead = own.iter().copied().find(|it| it.remedy.is_some());
+            let title = failover(incident, now_ms, zone)
+                .filter(|_| severity != Severity::Down)
+                .unwrap_or(brief.impact);
+            let mut details: Vec<Finding> =
+                own.iter().copied().filter(|it| !is_cause(it, incident)).map(shortened).collect();
+            details.retain(|it| it.summary != title || it.cause.is_some());
+
             topics.push(Topic {
                 severity: own.iter().map(|it| it.severity).fold(severity, Severity::max),
-                title: failover(incident, now_ms, zone)
-                    .filter(|_| severity != Severity::Down)
-                    .unwrap_or(brief.impact),
+                title,
                 cause: Some(Cause::Reported(brief.cause)),
-                details: own.iter().copied().filter(|it| !is_cause(it, incident)).map(shortened).collect(),
+                details,
                 lead,
                 remedy: lead
                     .and_then(|it| it.remedy.clone())
@@ -120,6 +125,12 @@ fn failover(incident: &Incident, now_ms: i64, zone: Zone) -> Option<Text> {
         it.from_node != *from || it.to_node != last.to_node || it.is_unobserved || it.is_ongoing()
     };
     if ids.len() < incident.outages.len() || incident.outages.iter().any(differs) {
+        return None;
+    }
+
+    // The service has moved or failed again since.
+    let has_left = incident.places.get(&last.resource).is_some_and(|it| !it.nodes.contains(to));
+    if has_left || incident.concurrent_outage.is_some() {
         return None;
     }
 

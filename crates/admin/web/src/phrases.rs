@@ -258,7 +258,7 @@ pub fn event(l: Language, event: &Event) -> String {
                         " No instance was promoted for {time}.",
                         " No hubo instancia promovida durante {time}."
                     ),
-                    _ => say!(l, " It was unavailable for {time}.", " No estuvo disponible durante {time}."),
+                    _ => say!(l, " It had not been running for {time}.", " Llevaba {time} sin ejecutarse."),
                 });
                 completed(l, id, operation, node) + &downtime.unwrap_or_default()
             }

@@ -68,7 +68,10 @@ fn brief(incident: &Incident, now_ms: i64) -> String {
     }
     lines.extend(incident.change.as_ref().map(|change| format!("Preceded by: {change}")));
     lines.push(format!("Now: {}", brief.place));
-    lines.push(format!("Next: {}", brief.next.as_deref().unwrap_or("no action is needed")));
+    lines.push(format!(
+        "Next: {}",
+        brief.next.as_deref().unwrap_or("relevo status shows whether anything is left to repair")
+    ));
     lines.push(format!("Detected: {}", zoned_time(incident.began_ms)));
     lines.iter().map(|line| shortened(&event_log::one_line(line), LINE_BYTES_MAX) + "\n").collect()
 }

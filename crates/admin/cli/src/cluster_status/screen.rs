@@ -38,9 +38,9 @@ pub(super) fn render(snapshot: &Snapshot, rows_max: usize, has_colour: bool) -> 
     short_table(&mut page, ["NODE", "STATE", "CHECKS"], nodes.collect(), rows_max);
 
     let mut topics = snapshot.digest(now_ms, Zone::Local(sys::clock::utc_offset_s));
-    if snapshot.incidents.iter().any(|it| it.is_open()) {
-        topics.retain(|it| it.incident.is_none_or(|it| it.is_open()));
-    }
+    // An incident that has ended is of interest only if it is newer than the open ones.
+    let opened_ms = snapshot.incidents.iter().filter(|it| it.is_open()).map(|it| it.began_ms).max();
+    topics.retain(|it| it.incident.is_none_or(|it| it.is_open() || Some(it.began_ms) > opened_ms));
     let (warnings, problems): (Vec<_>, Vec<_>) = topics.iter().partition(|it| it.is_warning());
     for (list, command) in [(problems, "relevo doctor"), (warnings, "relevo warnings")] {
         for topic in list.iter().take(ITEMS_MAX) {
@@ -173,7 +173,9 @@ fn worst_check(node: &Node, now_ms: i64) -> Cell {
         CheckState::Failing => Style::Red,
     };
 
-    let mut text = format!("{}: {}", worst.target, worst.result);
+    // The failure of a program already begins with its path.
+    let label = format!("{}: ", worst.target);
+    let mut text = format!("{label}{}", worst.result.english.trim_start_matches(&label));
     if let Some(since_ms) = worst.failing_since_ms {
         text += &format!(" (for {})", age(since_ms.cast_signed(), now_ms));
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use base::{Text, text};
 
-use super::{Bound, Incident, State, Trigger, Wait};
+use super::{Bound, Failure, Incident, State, Trigger, Wait};
 use crate::health::{Level, Origin, Problem, Reason};
 use crate::history::duration;
 use crate::one_line;
@@ -103,7 +103,9 @@ impl Incident {
         if let Some(problem) = lasting.or(self.duplicates.first()) {
             return problem.summary();
         }
-        if let Some(downtime) = self.downtime(now_ms) {
+        // After a later outage, the first downtime is no longer the news.
+        let is_outdated = first.is_some() && self.concurrent_outage.is_some();
+        if let Some(downtime) = self.downtime(now_ms).filter(|_| !is_outdated) {
             return downtime;
         }
 
@@ -179,6 +181,17 @@ impl Incident {
     /// The most urgent present fault that the cause does not name.
     fn obstacle(&self) -> Option<Text> {
         if !self.is_open() {
+            // A failed start bans its node until a cleanup, although the service has recovered elsewhere.
+            if let Some(Failure { resource, operation, node, .. }) = self.failed_recovery()
+                && self.absent_nodes.is_empty()
+                && self.places.get(resource).is_some_and(|it| !it.nodes.contains(node))
+            {
+                return Some(text!(
+                    "{operation} of {resource} failed on {node}",
+                    "la operación {operation} de {resource} falló en {node}"
+                ));
+            }
+
             let absent = with_verb(&self.absent_nodes, "has", "have");
             return (!self.absent_nodes.is_empty())
                 .then(|| text!("{absent} not rejoined", "{absent:#} aún fuera del clúster"));
