@@ -4,10 +4,10 @@ use base::{Text, text};
 use event_log::one_line;
 use health::{Health, Level, Origin, Problem, Reason, Trials, accepted};
 use scheduler::Schedule;
-use simulate::why::{ReasonKind, Roots};
+use simulate::why::{NodeCondition, ReasonKind, Roots};
 use status::Remedy;
 
-use crate::{Cause, Code, Finding, NodeState, Severity, Snapshot, risks};
+use crate::{Cause, CheckState, Code, Finding, Node, NodeState, Severity, Snapshot, State, risks};
 
 /// One finding for each reason why resources cannot run. One of `found` that has the same cause takes over its resources.
 pub(crate) fn stopped(snapshot: &Snapshot, schedule: &Schedule, found: &mut [Finding]) -> Vec<Finding> {
@@ -85,14 +85,62 @@ pub(crate) fn drop_consequences(found: &mut Vec<Finding>) {
 }
 
 /// Names the failed check in place of the constraint through which it bans a virtual IP.
-pub(crate) fn name_check(finding: &mut Finding, health: &Health) {
-    if let Some(ReasonKind::Check(_)) = finding.reason()
-        && let Some(check) = health.problems_of(&finding.subject).find(|it| it.is_failed_check())
-    {
-        finding.cause = Some(Cause::Reported(check.describe()));
-        finding.remedy = remedy(check);
-        finding.is_repeat |= finding.code != Code::Stopped;
+pub(crate) fn name_check(finding: &mut Finding, snapshot: &Snapshot) {
+    let Some(check) = snapshot.health.problems_of(&finding.subject).find(|it| it.is_failed_check()) else {
+        return;
+    };
+    match finding.reason() {
+        Some(ReasonKind::Check(_)) => {
+            finding.cause = Some(Cause::Reported(check.describe()));
+            finding.remedy = Some(check_remedy(check, snapshot));
+            finding.is_repeat |= finding.code != Code::Stopped;
+        }
+        // To a node without a network, its running peer seems offline.
+        Some(ReasonKind::AllowedNode { condition: NodeCondition::Offline, ban, .. })
+            if matches!(**ban, ReasonKind::Check(_)) =>
+        {
+            finding.remedy = Some(check_remedy(check, snapshot));
+        }
+        _ => {}
     }
+}
+
+/// The repair, and for an address that is stuck on the failing node also the command that lets it move.
+fn check_remedy(check: &Problem, snapshot: &Snapshot) -> Remedy {
+    let id = check.resource.as_deref().unwrap_or_default();
+    let node = check.node.as_deref().unwrap_or_default();
+    let mut results = snapshot.node(node).into_iter().flat_map(|it| &it.checks);
+    let is_network = check.reason == (Reason::CheckFailed { since_ms: None })
+        || results.any(|it| it.is_network && it.state == CheckState::Failing);
+    let repair = if is_network {
+        text!(
+            "check the network of {node}; relevo vip shows its faults",
+            "revise la red de {node}; relevo vip muestra sus fallos"
+        )
+    } else {
+        text!("repair the service on {node}", "repare el servicio en {node}")
+    };
+    if check.level != Level::Down {
+        return Remedy::Manual(repair);
+    }
+
+    let is_pinned = snapshot.health.problems_of(id).any(|it| it.reason == Reason::Pinned);
+    if is_pinned && snapshot.constraints.iter().any(|it| it.is_left_over && it.concerns(id)) {
+        return Remedy::Manual(text!(
+            "{repair}, or remove the manual move or ban: pcs resource clear {id}",
+            "{repair:#}, o elimine el move o ban: pcs resource clear {id}"
+        ));
+    }
+
+    let is_stuck = snapshot.health.primitives.get(id).is_some_and(|it| !it.is_changing);
+    let standby = snapshot.nodes.iter().find(|it| it.state == NodeState::Standby && it.name != node);
+    if is_stuck && let Some(Node { name, .. }) = standby {
+        return Remedy::Manual(text!(
+            "{repair}, or end the standby of {name}: relevo drain {name} --undo",
+            "{repair:#}, o saque {name} de standby: relevo drain {name} --undo"
+        ));
+    }
+    Remedy::Manual(repair)
 }
 
 /// Gives each problem to the finding that explains it, which is a new one if there is none. Returns the problems with the
@@ -165,13 +213,19 @@ fn explains(finding: &Finding, problem: &Problem, snapshot: &Snapshot) -> bool {
         (Code::Stopped, Reason::NotRunning | Reason::FenceDeviceFailed) => {
             !finding.is_repeat && problem.resource.as_ref().is_some_and(|id| finding.resources.contains(id))
         }
-        (Code::Blocked, Reason::Unconfirmed) | (Code::Unmanaged, Reason::NoFailover) => has_resource(),
+        (Code::Blocked, Reason::Unconfirmed)
+        | (Code::Unmanaged, Reason::NoFailover)
+        | (Code::LeftOver, Reason::Pinned) => has_resource(),
         (Code::NoSurvivor, Reason::NoFailover) if finding.is_warning => has_resource(),
         (_, Reason::NotRunning | Reason::NoPrimary) if finding.is_warning => is_serious && has_resource(),
         (_, Reason::NoFailover | Reason::MissingInstances { .. } | Reason::LastVote)
             if first.is_some_and(Problem::is_missing_node) =>
         {
             problem.origin == Origin::Expected && problem.detail.is_none()
+        }
+        // Of very many stopped resources, only the first have a reason. The others share one finding.
+        (Code::Down, Reason::NotRunning) if lacks_reason(problem, snapshot) => {
+            first.is_some_and(|it| lacks_reason(it, snapshot))
         }
         // Both ends of a link report it.
         (_, Reason::LinkDown { link, peer }) => {
@@ -183,6 +237,13 @@ fn explains(finding: &Finding, problem: &Problem, snapshot: &Snapshot) -> bool {
         _ if finding.is_warning || (problem.origin == Origin::Fault && !problem.is_failed_check()) => false,
         _ => first.is_some_and(|it| *it == Problem { resource: it.resource.clone(), ..problem.clone() }),
     }
+}
+
+fn lacks_reason(problem: &Problem, snapshot: &Snapshot) -> bool {
+    let resource = problem.resource.as_ref().and_then(|id| snapshot.resource(id));
+    problem.origin == Origin::Fault
+        && problem.detail.is_none()
+        && resource.is_some_and(|it| it.state == State::Stopped && it.reason.is_none())
 }
 
 fn severity(problem: &Problem) -> Severity {
@@ -204,7 +265,7 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
     let mut finding = Finding {
         cause: problem.detail.as_ref().map(|detail| Cause::Reported(one_line(detail).into())),
         is_warning: false,
-        ..Finding::notice(code, subject, problem.summary(), remedy(problem))
+        ..Finding::notice(code, subject, problem.summary(), remedy(problem, snapshot))
     };
 
     let lacks_node = matches!(problem.reason, Reason::NoFailover | Reason::MissingInstances { .. })
@@ -213,6 +274,12 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
     if let Some(node) = standby.filter(|_| lacks_node && problem.origin == Origin::Expected) {
         finding.cause = Some(Cause::Reported(text!("{node} is in standby", "{node} está en standby")));
         finding.remedy = Some(Remedy::EndStandby(node.clone()));
+    } else if lacks_node
+        && problem.origin == Origin::Expected
+        && let Some(absence) = snapshot.health.accepted.iter().find(|it| it.is_missing_node())
+    {
+        finding.cause = Some(Cause::Reported(absence.summary()));
+        finding.remedy = absence.node.clone().map(Remedy::StartNode);
     } else if lacks_node && let Some(reason) = failover_obstacle(problem, &snapshot.health, trials) {
         finding.cause = Some(Cause::Scheduler(reason.kind));
         finding.remedy = reason.remedy.or(finding.remedy);
@@ -248,17 +315,11 @@ fn failover_obstacle(
 }
 
 /// The remedy for a problem that neither the scheduler nor a warning explains.
-fn remedy(problem: &Problem) -> Option<Remedy> {
+fn remedy(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
     let node = problem.node.as_deref().unwrap_or_default();
     let is_fault = problem.origin == Origin::Fault;
     Some(match (&problem.reason, problem.resource.clone()) {
-        (Reason::CheckFailed { since_ms: None }, _) => Remedy::Manual(text!(
-            "check the network of {node}; relevo vip shows its faults",
-            "revise la red de {node}; relevo vip muestra sus fallos"
-        )),
-        (Reason::CheckFailed { .. }, _) => {
-            Remedy::Manual(text!("repair the service on {node}", "repare el servicio en {node}"))
-        }
+        (Reason::CheckFailed { .. }, _) => check_remedy(problem, snapshot),
         (Reason::MayRunTwice, _) => Remedy::Manual(text!(
             "repair the cluster network, or power off one of the nodes",
             "repare la red del clúster o apague uno de los nodos"

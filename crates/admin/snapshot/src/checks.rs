@@ -20,6 +20,8 @@ pub struct Check {
     pub id: String,
     /// A URL, a program, a unit, a gateway or the network.
     pub target: Text,
+    /// It tests the interfaces of the node, not a service.
+    pub is_network: bool,
     pub state: CheckState,
     /// The state in words, or the reason of a failure.
     pub result: Text,
@@ -42,9 +44,11 @@ pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str) -> Vec<Check> {
             };
 
             let failing_since_ms = found.failing_since_ms.filter(|_| state == CheckState::Failing);
+            let target = target(check.resource);
             checks.push(Check {
                 id: found.check.into(),
-                target: target(check.resource),
+                is_network: target.is_none(),
+                target: target.unwrap_or_else(|| text!("network", "red")),
                 state,
                 result,
                 failing_since_ms,
@@ -57,15 +61,13 @@ pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str) -> Vec<Check> {
     checks
 }
 
-fn target(check: Resource<'_>) -> Text {
+fn target(check: Resource<'_>) -> Option<Text> {
     if let Some(gateway) = check.parameter("host_list") {
-        return format!("ping {gateway}").into();
+        return Some(format!("ping {gateway}").into());
     }
 
     // The arguments of a program and the query of a URL may be secret.
     let tested = ["check", "command", "unit"].into_iter().find_map(|name| check.parameter(name));
-    match tested.map(|it| base::hide_embedded_secrets(it, base::HIDDEN_VALUE)) {
-        Some(tested) => tested.split([' ', '?']).next().unwrap_or(&tested).into(),
-        None => text!("network", "red"),
-    }
+    let tested = base::hide_embedded_secrets(tested?, base::HIDDEN_VALUE);
+    tested.split([' ', '?']).next().map(Text::from)
 }

@@ -359,7 +359,7 @@ impl Snapshot {
         found.extend(stopped);
         causes::drop_consequences(&mut found);
         for finding in &mut found {
-            causes::name_check(finding, &self.health);
+            causes::name_check(finding, self);
         }
 
         let keys = Silenced::of(cib);

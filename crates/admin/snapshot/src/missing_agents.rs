@@ -1,6 +1,7 @@
 //! Finds nodes that lack a resource's agent or its dependencies, which goes unnoticed until the resource has to fail over.
 
-use base::text;
+use base::{OpStatus, Task, text};
+use cib_model::status::Record;
 use status::Remedy;
 use xml::Element;
 
@@ -32,17 +33,31 @@ pub(crate) fn all(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Finding> {
                     && may_run(snapshot, id, around, &node.name)
             };
             if let Some((service, _)) = service.filter(fits) {
-                found.push(missing_agent(service, &node.name, failure.exit_reason().unwrap_or_default()));
+                found.push(missing_agent(service, &node.name, failure));
             }
         }
     }
     found
 }
 
-fn missing_agent(resource: &Resource, node: &str, exit_reason: &str) -> Finding {
+fn missing_agent(resource: &Resource, node: &str, failure: Record<'_>) -> Finding {
+    let Resource { id, agent, .. } = resource;
+    let exit_reason = failure.exit_reason().unwrap_or_default();
+
+    // The agent has run. Many, such as that of nginx, also give this exit status for an invalid configuration file.
+    if failure.task() == Some(Task::Start)
+        && failure.status() == Some(OpStatus::Done)
+        && exit_reason.is_empty()
+    {
+        let summary = text!(
+            "{id} failed to start on {node}: check its program and its configuration there",
+            "El inicio de {id} falló en {node}: revise allí su programa y su configuración"
+        );
+        return Finding::notice(Code::AgentMissing, id, summary, Remedy::CleanUpResource(id.clone()));
+    }
+
     let is_agent =
         exit_reason.is_empty() || exit_reason.contains("No such file") || exit_reason.contains(AGENTS);
-    let Resource { id, agent, .. } = resource;
     let summary = if is_agent {
         text!(
             "{agent}, required by {id}, is not installed on {node}",

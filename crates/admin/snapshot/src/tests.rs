@@ -103,6 +103,17 @@ fn a_stopped_dependent_is_reported_with_its_cause() {
 }
 
 #[test]
+fn many_stopped_resources_are_few_findings() {
+    let many: String = (0..80).map(|n| format!("<primitive id='r{n}' class='lsb' type='x'/>")).collect();
+    let ban = "<rsc_location id='all' rsc-pattern='^r' node='n1' score='-INFINITY'/>";
+    let text = CIB.replace("</resources><constraints>", &format!("{many}</resources><constraints>{ban}"));
+    let snapshot = Snapshot::new(&Document::parse(&text).unwrap().into(), &Outside::default()).unwrap();
+
+    let own: Vec<_> = snapshot.findings.iter().filter(|it| it.subject.starts_with('r')).collect();
+    assert_eq!((own.len(), own.iter().flat_map(|it| &it.resources).count()), (2, 80));
+}
+
+#[test]
 fn nodes_constraints_and_the_last_change() {
     let snapshot = snapshot();
     assert_eq!((snapshot.cluster_name.as_str(), snapshot.version.as_str()), ("demo", "0.12.3"));
@@ -387,6 +398,13 @@ fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
     let three =
         text.replace("<node id='2'", "<node id='3' uname='n3'/><node id='2'").replace("</status>", third);
     assert_eq!(told(&three)[1].1, missing);
+    // An agent that has tried a start is installed.
+    let started = three.replace("web_monitor_0' operation='monitor'", "web_start_0' operation='start'");
+    assert!(
+        told(&started).iter().any(|it| it.1.starts_with("web failed to start on n2")),
+        "{:?}",
+        told(&started)
+    );
     // A node from which the resource is banned does not need the agent.
     let rule = "<rsc_location id='away' rsc='web' node='n2' score='-INFINITY'/><rsc_order id='o1'";
     assert_eq!(told(&three.replace("<rsc_order id='o1'", rule)).len(), 1);
@@ -469,7 +487,7 @@ fn json_has_the_text_of_reasons_and_warnings() {
             "key": "left-over:lone", "last_resort": null, "severity": "notice"})
     );
     let text = "Fencing is disabled, so nothing prevents split brain; no fence device is configured";
-    assert_eq!(json["protection"], serde_json::json!({"text": text, "next": "pcs stonith list"}));
+    assert_eq!(json["protection"], serde_json::json!({"text": text, "next": "relevo protect"}));
 }
 
 #[test]

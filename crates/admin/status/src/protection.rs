@@ -190,7 +190,7 @@ pub fn with_ports(cluster: &ClusterState, ports: &Ports) -> Option<Protection> {
         all.iter().filter(|device| !device.is_disabled && device.failure.is_none()).collect();
     if !cluster.config.options.fencing_enabled {
         let remedy = match all.is_empty() {
-            true => Remedy::ListFenceAgents,
+            true => Remedy::Protect,
             false => Remedy::SetProperty { name: "stonith-enabled", value: true },
         };
         return Some(unprotected(Verdict::FencingDisabled { has_devices: !all.is_empty() }, remedy));

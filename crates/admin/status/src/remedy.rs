@@ -113,6 +113,7 @@ pub enum Remedy {
     Protect,
     ProtectWithWitness,
     TestNotification(String),
+    /// For a resource that keeps failing.
     ShowEvents(String),
     ShowQuorumDevice,
     SkipWaitForAll,
@@ -238,6 +239,10 @@ impl Remedy {
             Self::SetSbdTimeout(_) => text!(
                 "then restart the cluster and set stonith-watchdog-timeout again",
                 "después reinicie el clúster y vuelva a definir stonith-watchdog-timeout"
+            ),
+            Self::ShowEvents(_) => text!(
+                "this problem ends five minutes after the last failure",
+                "este problema termina cinco minutos después del último fallo"
             ),
             Self::ShowConstraints => text!("shows the constraints", "muestra las restricciones"),
             Self::ShowAttributes => text!("shows the node attributes", "muestra los atributos de los nodos"),

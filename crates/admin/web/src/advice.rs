@@ -99,7 +99,7 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
 pub fn remedies(viewer: &Viewer, view: &View, finding: &Finding) -> Markup {
     let l = viewer.language;
     html! {
-        @if matches!(finding.remedy, Some(Remedy::ListFenceAgents)) {
+        @if finding.code == Code::Protection && matches!(finding.remedy, Some(Remedy::ListFenceAgents | Remedy::Protect)) {
             a.a href=(View::Fencing.address()) { (l.say("Configure fencing", "Configurar el fencing")) }
         } @else if finding.code == Code::Notification {
             a.a href=(View::Notifications.address()) { (l.say("View notifications", "Ver las notificaciones")) }

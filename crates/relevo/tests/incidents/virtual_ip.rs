@@ -83,6 +83,22 @@ fn a_failing_check_is_shown_everywhere() {
     o.until_says("nodo1", "cibadmin -Q -o resources", &["!vip"]);
 }
 
+#[test]
+fn an_outage_names_what_prevents_the_failover() {
+    let Some(o) = OnCall::new("incident-stuck", 2) else { return };
+    let status = |parts: &[&str]| o.until_says("nodo1", "relevo status | tr -s '\\n ' ' '", parts);
+    o.configure("pcs resource delete CLUSTER_IP; pcs resource defaults update resource-stickiness=");
+    o.configure("relevo vip add 172.31.0.101/16 --check '/usr/bin/test ! -e /run/sick' --fall 2 --yes");
+    o.configure("pcs node standby nodo2.example.com");
+    status(&["serving nodo1"]);
+
+    o.c.ok("nodo1", "touch /run/sick");
+    status(&["vip is down", "relevo drain nodo2 --undo"]);
+
+    o.configure("pcs resource ban vip nodo2.example.com; pcs node unstandby nodo2.example.com");
+    status(&["vip is down", "move or ban: pcs resource clear vip", "!relevo why"]);
+}
+
 fn a_reader_has_no_controls(o: &OnCall) {
     o.configure(
         "useradd eva -G haclient; echo eva:pw | chpasswd; \

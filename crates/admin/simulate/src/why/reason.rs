@@ -411,9 +411,10 @@ impl fmt::Display for ReasonKind {
                     nodes.iter().map(|(node, condition)| format!("{node}: {condition}")).collect();
                 write!(f, "no node is available ({})", each.join("; "))
             }
-            Self::AllowedNode { node, condition, ban } => {
-                write!(f, "{node} is {condition}, and {ban} bans it from the other nodes")
-            }
+            Self::AllowedNode { node, condition, ban } => match **ban {
+                Self::Check(_) => write!(f, "{node} is {condition}, and {ban}"),
+                _ => write!(f, "{node} is {condition}, and {ban} bans it from the other nodes"),
+            },
             Self::NoPromotionScore => write!(f, "its agent has set no promotion score there"),
             Self::LowerPromotionScore { own, rival } => {
                 write!(f, "its promotion score is lower there ({own} versus {rival})")

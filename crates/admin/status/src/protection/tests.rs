@@ -67,7 +67,7 @@ fn each_state_has_one_line_and_the_next_command() {
         assert!(line.ends_with("each node can be fenced by its watchdog."), "{name}: {line}");
     }
     for (options, resources, rest, expected) in [
-        (OFF, String::new(), "", "split brain; no fence device is configured. Next: pcs stonith list"),
+        (OFF, String::new(), "", "split brain; no fence device is configured. Next: relevo protect"),
         (OFF, device("a", &[], ""), "", "split brain. Next: pcs property set stonith-enabled=true"),
         (
             "",

@@ -117,6 +117,9 @@ impl Translate for ReasonKind {
                 let each: Vec<String> = nodes.iter().map(|(node, condition)| format!("{node}: {}", condition.spanish())).collect();
                 format!("no hay ningún nodo disponible ({})", each.join("; "))
             }
+            Self::AllowedNode { node, condition, ban } if matches!(**ban, Self::Check(_)) => {
+                format!("{node} está {}, y {}", condition.spanish(), ban.spanish())
+            }
             Self::AllowedNode { node, condition, ban } => {
                 format!("{node} está {}, y en los demás nodos lo impide {}", condition.spanish(), ban.spanish())
             }
