@@ -71,6 +71,8 @@ pub struct Outbox {
     waiting: BTreeMap<String, (Delivery, u64)>,
     /// When the messages so far would have ended at the steady rate.
     drained_ms: u64,
+    /// The same for the critical messages alone, which the others must not delay.
+    critical_drained_ms: u64,
     /// The end of the pause that the server has asked for.
     not_before_ms: u64,
 }
@@ -97,7 +99,11 @@ impl Outbox {
     /// Takes the attempts of all nodes.
     pub fn record(&mut self, target: &Target, attempt: &Attempt, now_ms: u64) {
         if attempt.failure.is_none() {
-            self.drained_ms = self.drained_ms.max(now_ms) + HOUR_MS / messages_per_hour(target);
+            let interval_ms = HOUR_MS / messages_per_hour(target);
+            self.drained_ms = self.drained_ms.max(now_ms) + interval_ms;
+            if attempt.severity == Some(Severity::Critical) {
+                self.critical_drained_ms = self.critical_drained_ms.max(now_ms) + interval_ms;
+            }
         }
         if let Some(pause_s) = attempt.retry_after_s {
             self.not_before_ms = now_ms + (u64::from(pause_s) * 1_000).min(HOUR_MS);
@@ -121,14 +127,17 @@ impl Outbox {
             }
         }
 
+        ready.sort_by_key(|(severity, is_new, _)| (Reverse(*severity), *is_new));
+        let (&(severity, is_new, row), rest) = ready.split_first()?;
+
+        let drained_ms =
+            if severity == Severity::Critical { self.critical_drained_ms } else { self.drained_ms };
         let per_hour = messages_per_hour(target);
         let credit_ms = (BURST.min(per_hour) - 1) * (HOUR_MS / per_hour);
-        if now_ms < self.not_before_ms || now_ms + credit_ms < self.drained_ms {
+        if now_ms < self.not_before_ms || now_ms + credit_ms < drained_ms {
             return None;
         }
 
-        ready.sort_by_key(|(severity, is_new, _)| (Reverse(*severity), *is_new));
-        let (&(severity, is_new, row), rest) = ready.split_first()?;
         let mut due = Due { target: target.id.clone(), severity, row: row.clone(), merged: Vec::new() };
         // No alert is open for these, so they need no keys of their own.
         if severity == Severity::Info && is_new {

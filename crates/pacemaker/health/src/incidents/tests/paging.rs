@@ -88,3 +88,14 @@ fn the_silence_of_a_node_ends_with_its_return() {
     dc.run(&silenced(HEALTHY), 10);
     assert_eq!(dc.unsilenced, ["node:n2"]);
 }
+
+#[test]
+fn lesser_messages_do_not_use_up_the_rate_limit_of_a_critical_one() {
+    let mut dc = Dc::new(Options { rate_limit: Some(1), ..Options::default() });
+    dc.note(Entry::new(0, Event::Crashed { node: "n2".into() }));
+    assert_eq!(dc.run(&pair(HEALTHY), 30).len(), 1);
+    assert_eq!(dc.run(&down(), 30), [Critical]);
+
+    dc.run(&pair(HEALTHY), 30);
+    assert_eq!(dc.run(&down(), 30), [], "critical messages are limited too");
+}
