@@ -165,7 +165,7 @@ pub fn advise(env: &mut Env<'_>, hosts: &[Host], conf: &Section) -> Result<(), E
 }
 
 /// A host whose pcsd is unreachable cannot be asked, but the nodes of a cluster are usually installed alike.
-pub(super) fn advice_for_unreachable(host: &Host) -> Option<String> {
+pub fn advice_for_unreachable(host: &Host) -> Option<String> {
     let own = network::source_address(*network::resolve(&host.address).first()?)?;
     let commands = commands(&[own]).ok().filter(|commands| !commands.is_empty())?;
     Some(format!(". If it has the same firewall as this host, run there:{}", shown(&commands)))

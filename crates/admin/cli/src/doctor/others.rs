@@ -75,6 +75,7 @@ pub(super) fn look(
             return vec![failed(format!("cannot query the other nodes: {error}"), "pcs status pcsd")];
         }
     };
+    let mut engine = Cfg::open().ok();
     let begun_ms = now_ms();
     client.run(calls(&hosts, "remote/relevo_doctor"), |host, reply| {
         if matches!(reply, Err(ReplyError::Unreachable { .. })) {
@@ -89,7 +90,10 @@ pub(super) fn look(
             Ok(text) => of_report(&host.name, &text, [begun_ms, now_ms()], silenced),
             Err(error) => {
                 let found = |finding| Check::silenceable(finding, &Code::Pcsd.of(&host.name), silenced);
-                of_error(&host.name, &error).into_iter().map(found).collect()
+                let node = nodes.iter().find(|it| it.name == host.name);
+                let status = node.and_then(|it| engine.as_mut()?.node_status(it.id).ok());
+                let is_connected = status.is_some_and(|it| it.links.iter().any(|link| link.connected));
+                of_error(host, &error, is_connected).into_iter().map(found).collect()
             }
         });
     });
@@ -101,7 +105,6 @@ pub(super) fn look(
             ));
         }
     });
-    let mut engine = Cfg::open().ok();
     let mut all = Vec::new();
     for node in nodes {
         let mut own = told.remove(&node.name).unwrap_or_default();
@@ -146,7 +149,9 @@ fn of_report(name: &str, text: &str, asked_ms: [i64; 2], silenced: &Silenced) ->
     found
 }
 
-fn of_error(name: &str, error: &ReplyError) -> Option<Check> {
+/// `is_connected` tells whether Corosync reaches the host.
+fn of_error(host: &Host, error: &ReplyError, is_connected: bool) -> Option<Check> {
+    let name = &host.name;
     let (text, remedy): (String, String) = match error {
         // Another pcsd implementation, which lacks this call.
         ReplyError::Status { status: 404, .. } => return None,
@@ -154,6 +159,10 @@ fn of_error(name: &str, error: &ReplyError) -> Option<Check> {
             // A refused connection proves that the host is up; silence proves nothing.
             let is_silent = ["timed out", "No route", "unreachable"].iter().any(|word| cause.contains(word));
             let next = match is_silent {
+                true if is_connected => {
+                    let commands = admin::host::firewall::advice_for_unreachable(host).unwrap_or_default();
+                    format!("open TCP port {} in the firewall of {name}{commands}", host.port)
+                }
                 true => format!("ping -c 3 {name}   (is it powered on and connected?)"),
                 false => format!("systemctl start pcsd   (run on {name})"),
             };
@@ -199,6 +208,15 @@ fn links(engine: &mut Cfg, node: &Node) -> Vec<Check> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_connected_node_whose_pcsd_is_silent_needs_an_open_port() {
+        let host = Host { address: "127.0.0.1".into(), ..Host::unknown("n2") };
+        let error = ReplyError::Unreachable { node: "n2".into(), cause: "timed out".into() };
+        let remedy = |is_connected| of_error(&host, &error, is_connected).unwrap().remedy.unwrap();
+        assert!(remedy(true).contains("port 2224 in the firewall of n2"));
+        assert!(remedy(false).starts_with("ping"));
+    }
 
     #[test]
     fn reports_are_read_with_the_difference_of_the_clocks() {
