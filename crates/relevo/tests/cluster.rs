@@ -65,7 +65,7 @@ fn partitions_power_cuts_stalls_and_packet_loss() {
     c.lab.cut(&active).unwrap();
     c.until("the other node takes over", |c| c.has_address(&other));
     let told = || c.ok(&other, "relevo events CLUSTER_IP --since 1min");
-    c.until("the story has it", |_| told().contains("downtime"));
+    c.until("the story has it", |_| told().contains("not running for"));
     assert!(told().contains("s until the address was assigned again"), "{}", told());
     assert!(told().contains(&format!("{active}.example.com was lost, detected after")), "{}", told());
     let expected = c.ok(&other, "relevo failover-time");

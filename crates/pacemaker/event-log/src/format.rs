@@ -390,7 +390,7 @@ fn done(resource: &str, operation: &str, node: &str, took: &str, effect: &Effect
     match operation {
         "start" if effect.is_reload => format!("{resource} was reloaded on {node} in {took}"),
         "start" => {
-            let away = away.map(|time| format!("; downtime {time}"));
+            let away = away.map(|time| format!("; not running for {time}"));
             format!("{resource} was started on {node} in {took}{}", away.unwrap_or_default())
         }
         "stop" => format!("{resource} was stopped on {node} in {took}"),
@@ -479,8 +479,8 @@ mod tests {
                 "web was started on n1 in 1.50 s",
                 "n1 was lost, detected after 0.40 s; it was running vip, web",
                 "n1 was fenced by n2 (reboot)",
-                "vip was started on n2 in 0.03 s; downtime 0.55 s",
-                "web was started on n2 in 15 s; downtime 15 s",
+                "vip was started on n2 in 0.03 s; not running for 0.55 s",
+                "web was started on n2 in 15 s; not running for 15 s",
             ]
         );
     }
@@ -544,9 +544,9 @@ mod tests {
         ];
         let mut formatter = Formatter::default();
         let texts = all.map(|(at_ms, event)| formatter.format(&Entry::new(at_ms, event)));
-        assert_eq!(texts[1], "vip was started on n1 in 0.30 s; downtime 0.60 s");
+        assert_eq!(texts[1], "vip was started on n1 in 0.30 s; not running for 0.60 s");
         assert_eq!(texts[2], "vip failed on n1: not running");
-        assert_eq!(texts[4], "vip was started on n1 in 0.10 s; downtime 0.30 s");
+        assert_eq!(texts[4], "vip was started on n1 in 0.10 s; not running for 0.30 s");
     }
 
     #[test]
@@ -645,6 +645,6 @@ mod tests {
             texts[..2],
             ["Pacemaker exited unexpectedly on n2; the node itself is still up", "Pacemaker restarted on n2"]
         );
-        assert!(texts[5].ends_with("downtime 0.50 s"), "{texts:?}");
+        assert!(texts[5].ends_with("not running for 0.50 s"), "{texts:?}");
     }
 }

@@ -33,7 +33,7 @@ fn a_failed_stop_its_fencing_and_the_recovery_are_one_incident_in_any_order_of_a
         assert_eq!(incident.fencing[0].cause, FenceCause::Scheduler { reason: "db failed there".into() });
         let report = incident.report(&entries, 50_000, &|ms| ms.to_string());
         assert!(report.contains("30000 n1 was lost after its fencing had been requested"), "{report}");
-        assert!(report.contains("; downtime 40 s"), "{report}");
+        assert!(report.contains("; not running for 40 s"), "{report}");
     }
 }
 
