@@ -4,10 +4,10 @@ use base::{Text, text};
 use event_log::one_line;
 use health::{Health, Level, Origin, Problem, Reason, Trials, accepted};
 use scheduler::Schedule;
-use simulate::why::{NodeCondition, ReasonKind, Roots};
+use simulate::why::{ReasonKind, Roots};
 use status::Remedy;
 
-use crate::{Cause, CheckState, Code, Finding, Node, NodeState, Severity, Snapshot, State, risks};
+use crate::{Cause, CheckState, Code, Finding, Node, NodeKind, NodeState, Severity, Snapshot, State, risks};
 
 /// One finding for each reason why resources cannot run. One of `found` that has the same cause takes over its resources.
 pub(crate) fn stopped(snapshot: &Snapshot, schedule: &Schedule, found: &mut [Finding]) -> Vec<Finding> {
@@ -89,20 +89,55 @@ pub(crate) fn name_check(finding: &mut Finding, snapshot: &Snapshot) {
     let Some(check) = snapshot.health.problems_of(&finding.subject).find(|it| it.is_failed_check()) else {
         return;
     };
-    match finding.reason() {
-        Some(ReasonKind::Check(_)) => {
-            finding.cause = Some(Cause::Reported(check.describe()));
-            finding.remedy = Some(check_remedy(check, snapshot));
-            finding.is_repeat |= finding.code != Code::Stopped;
-        }
-        // To a node without a network, its running peer seems offline.
-        Some(ReasonKind::AllowedNode { condition: NodeCondition::Offline, ban, .. })
-            if matches!(**ban, ReasonKind::Check(_)) =>
-        {
-            finding.remedy = Some(check_remedy(check, snapshot));
-        }
-        _ => {}
+    let may_run_elsewhere =
+        snapshot.health.primitives.get(&finding.subject).is_some_and(|it| it.place.may_run_elsewhere);
+    if may_run_elsewhere && finding.code == Code::Stopped {
+        let node = check.node.as_deref().unwrap_or_default();
+        finding.cause = Some(Cause::Reported(text!(
+            "{node} is cut off, and the service may be running on another node",
+            "{node} está aislado y el servicio puede estar activo en otro nodo"
+        )));
+        finding.remedy = Some(check_remedy(check, snapshot));
+    } else if let Some(ReasonKind::Check(_)) = finding.reason() {
+        finding.cause = Some(Cause::Reported(check.describe()));
+        finding.remedy = Some(check_remedy(check, snapshot));
+        finding.is_repeat |= finding.code != Code::Stopped;
     }
+}
+
+/// To a node without a network, its running peer seems offline. Without fencing, it cannot tell whether an address is served.
+pub(crate) fn doubt_outages(snapshot: &mut Snapshot) {
+    let Health { problems, primitives, .. } = &mut snapshot.health;
+    let has_lost_peer = problems.iter().any(|it| it.is_missing_node() && it.origin == Origin::Fault);
+    let is_cut_off = snapshot.nodes.iter().filter(|it| it.state.is_there()).all(lacks_network);
+    if !snapshot.is_fencing_off || !has_lost_peer || !is_cut_off {
+        return;
+    }
+
+    for id in problems.iter().filter(|it| it.is_failed_check()).flat_map(|it| &it.resource) {
+        if let Some(address) = primitives.get_mut(id) {
+            address.place.may_run_elsewhere = address.place.nodes.is_empty();
+        }
+    }
+}
+
+fn lacks_network(node: &Node) -> bool {
+    node.checks.iter().any(|it| it.is_network && it.state == CheckState::Failing)
+}
+
+/// The remedy for too few votes, if a node is missing.
+pub(crate) fn restore_nodes(snapshot: &Snapshot) -> Option<Remedy> {
+    let missing = snapshot
+        .nodes
+        .iter()
+        .filter(|it| it.kind == NodeKind::Member && matches!(it.state, NodeState::Offline | NodeState::Lost));
+    let names = Vec::from_iter(missing.map(|it| it.name.as_str()));
+    let first = names.first()?;
+    let names = Text { english: names.join(" or "), spanish: names.join(" o ") };
+    Some(Remedy::Manual(text!(
+        "bring back {names}, which may still be running: check the network and the power, then pcs cluster start {first}",
+        "recupere {names:#}, que puede seguir en marcha: revise la red y la alimentación, y después pcs cluster start {first}"
+    )))
 }
 
 /// The repair, and for an address that is stuck on the failing node also the command that lets it move.
@@ -111,8 +146,13 @@ fn check_remedy(check: &Problem, snapshot: &Snapshot) -> Remedy {
     let node = check.node.as_deref().unwrap_or_default();
     let mut results = snapshot.node(node).into_iter().flat_map(|it| &it.checks);
     let is_network = check.reason == (Reason::CheckFailed { since_ms: None })
-        || results.any(|it| it.is_network && it.state == CheckState::Failing);
-    let repair = if is_network {
+        || snapshot.node(node).is_some_and(lacks_network);
+    let repair = if let Some(hook) = results.find_map(|it| it.failed_hook.as_ref()) {
+        text!(
+            "repair the --on-gain command on {node}, then pcs resource refresh {hook}",
+            "repare el comando de --on-gain en {node} y después pcs resource refresh {hook}"
+        )
+    } else if is_network {
         text!(
             "check the network of {node}; relevo vip shows its faults",
             "revise la red de {node}; relevo vip muestra sus fallos"
@@ -287,6 +327,11 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
         && snapshot.resource(subject).is_some_and(|it| !it.is_managed && !snapshot.is_maintenance)
     {
         finding.remedy = Some(Remedy::ManageResource(subject.into()));
+    } else if let Some(node) = drained_node(problem, snapshot) {
+        finding.summary = text!(
+            "{subject} is being moved off {node}, which is in standby",
+            "{subject} se está trasladando desde {node}, que está en standby"
+        );
     }
 
     // A cleanup would erase the failure for which the node is being fenced.
@@ -300,6 +345,23 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
         finding.remedy = Some(Remedy::ExplainResource(subject.into()));
     }
     finding
+}
+
+/// Whether a service only waits for an operation that is within its timeout.
+fn is_in_progress(problem: &Problem, snapshot: &Snapshot) -> bool {
+    let resource = problem.resource.as_ref().and_then(|id| snapshot.resource(id));
+    problem.origin == Origin::Transition
+        && (problem.detail.is_some() || resource.is_some_and(|it| it.state == State::Starting))
+}
+
+/// The node in standby that the service, or the rest of its group, is still leaving.
+fn drained_node<'a>(problem: &Problem, snapshot: &'a Snapshot) -> Option<&'a String> {
+    let id = problem.resource.as_ref().filter(|_| is_in_progress(problem, snapshot))?;
+    let owner = snapshot.resource(&snapshot.health.primitives.get(id)?.owner)?;
+    let places = owner.members.iter().chain([owner]).flat_map(|it| &it.places);
+    places
+        .map(|it| &it.node)
+        .find(|node| snapshot.node(node).is_some_and(|it| it.state == NodeState::Standby))
 }
 
 fn failover_obstacle(
@@ -329,8 +391,13 @@ fn remedy(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
         (_, Some(id)) if is_fault && problem.detail.is_some() && !node.is_empty() => {
             Remedy::CleanUpResource(id)
         }
+        (_, Some(_)) if is_in_progress(problem, snapshot) => Remedy::Manual(text!(
+            "wait; the operation is still within its timeout",
+            "espere; la operación aún no ha agotado su timeout"
+        )),
         (_, Some(id)) => Remedy::ExplainResource(id),
-        (Reason::NodeOffline, _) if is_fault => Remedy::Manual(text!(
+        // Only a node that has not joined has a detail.
+        (Reason::NodeOffline, _) if is_fault && problem.detail.is_none() => Remedy::Manual(text!(
             "check {node} and its network; if it is to stay away: relevo warnings silence node:{node}",
             "revise {node} y su red; si va a seguir ausente: relevo warnings silence node:{node}"
         )),

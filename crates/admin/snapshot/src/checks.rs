@@ -2,7 +2,11 @@
 
 use base::{Text, text};
 use cib_model::resource::Resource;
-use cib_model::vip::{Level, VirtualIp};
+use cib_model::vip::{Level, Part, VirtualIp};
+use scheduler::observed::NodeState;
+
+/// The value of a link check's attribute `ID-impairment` while the command of `--on-gain` fails.
+const GAIN_FAILS: &str = "3";
 
 /// Later variants are worse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,6 +26,8 @@ pub struct Check {
     pub target: Text,
     /// It tests the interfaces of the node, not a service.
     pub is_network: bool,
+    /// The id of the hook whose failure a link check reports.
+    pub failed_hook: Option<String>,
     pub state: CheckState,
     /// The state in words, or the reason of a failure.
     pub result: Text,
@@ -29,7 +35,7 @@ pub struct Check {
 }
 
 /// Each check once, the worst first.
-pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str) -> Vec<Check> {
+pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str, observed: &NodeState) -> Vec<Check> {
     let mut checks = Vec::new();
     for vip in vips {
         for (check, found) in vip.checks.iter().zip(vip.results(node)) {
@@ -44,10 +50,14 @@ pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str) -> Vec<Check> {
             };
 
             let failing_since_ms = found.failing_since_ms.filter(|_| state == CheckState::Failing);
-            let target = target(check.resource);
+            let impairment = observed.attribute(&format!("{}-impairment", found.check));
+            let failed_hook = vip.parts(Part::Hook).next().filter(|_| impairment == Some(GAIN_FAILS));
+            let target =
+                if failed_hook.is_some() { Some("--on-gain".into()) } else { target(check.resource) };
             checks.push(Check {
                 id: found.check.into(),
                 is_network: target.is_none(),
+                failed_hook: failed_hook.map(|it| it.id().into()),
                 target: target.unwrap_or_else(|| text!("network", "red")),
                 state,
                 result,

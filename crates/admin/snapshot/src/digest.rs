@@ -57,6 +57,8 @@ impl Snapshot {
             let mut details: Vec<Finding> =
                 own.iter().copied().filter(|it| !is_cause(it, incident)).map(shortened).collect();
             details.retain(|it| it.summary != title || it.cause.is_some());
+            // Without quorum, every missing node waits for fencing.
+            details.retain(|it| it.code != Code::Fencing || self.has_quorum);
 
             topics.push(Topic {
                 severity: own.iter().map(|it| it.severity).fold(severity, Severity::max),

@@ -52,7 +52,7 @@ pub fn facts() -> Facts {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Published {
     pub facts: Facts,
-    /// The open incidents and the last one.
+    /// The open incidents and the recent ones.
     pub table: Table,
     /// The table is missing, or this user cannot read it.
     pub is_hidden: bool,
@@ -70,7 +70,7 @@ impl Published {
         self.is_hidden = true;
     }
 
-    /// The open incidents, newest first, and a recent one.
+    /// The open incidents, newest first, and up to two recent ones.
     pub fn current(&self, now_ms: i64) -> Vec<Incident> {
         incident::current(self.table.incidents(), now_ms)
     }

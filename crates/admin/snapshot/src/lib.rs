@@ -82,7 +82,7 @@ pub struct Snapshot {
     pub levels: Vec<Level>,
     /// Newest first.
     pub events: Vec<Event>,
-    /// The open incidents, newest first, and then the last one if it is recent.
+    /// The open incidents, newest first, and then up to two recent ones.
     pub incidents: Vec<Incident>,
     /// The incidents cannot be read, so the list is empty.
     pub are_incidents_unknown: bool,
@@ -273,6 +273,7 @@ impl Snapshot {
         facts.fencing_gap = status::protection::fencing_gap(cluster);
 
         self.health = Health::with_trials(schedule, &facts, &trials);
+        causes::doubt_outages(self);
         resources::give_reasons(&mut self.resources, schedule);
         resources::give_health(&mut self.resources, &self.health);
         self.find(cluster, schedule, &trials, outside);

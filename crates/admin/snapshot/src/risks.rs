@@ -12,7 +12,7 @@ use status::Remedy;
 use xml::{Document, Element};
 
 use crate::{
-    Cause, Code, Collection, Finding, NodeKind, NodeState, Operation, Resource, Snapshot, State,
+    Cause, Code, Collection, Finding, NodeKind, NodeState, Operation, Resource, Snapshot, State, causes,
     missing_agents,
 };
 
@@ -47,7 +47,8 @@ fn quorum(snapshot: &Snapshot) -> Option<Finding> {
         "If one more node fails, the cluster loses quorum and stops its resources",
         "Si falla un nodo más, el clúster perderá el quórum y detendrá sus recursos"
     );
-    is_tight.then(|| Finding::notice(Code::LastVote, "", summary, Remedy::ShowQuorum))
+    let remedy = causes::restore_nodes(snapshot).unwrap_or(Remedy::ShowQuorum);
+    is_tight.then(|| Finding::notice(Code::LastVote, "", summary, remedy))
 }
 
 fn unchecked_failover() -> Finding {

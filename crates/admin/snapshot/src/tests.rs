@@ -554,3 +554,75 @@ fn a_fact_that_cannot_be_read_is_a_finding() {
     let findings = of_text(CIB, &outside).findings;
     assert_eq!(findings.iter().filter(|it| it.severity == Severity::Unknown).count(), 2);
 }
+
+/// `CIB` in which n2 has not joined.
+fn alone() -> String {
+    CIB.replace(
+        "in_ccm='true' crmd='online' join='member' expected='member'/>",
+        "in_ccm='false' crmd='offline'/>",
+    )
+    .replace("name='standby' value='on'", "name='standby' value='off'")
+}
+
+#[track_caller]
+fn assert_finding(snapshot: &Snapshot, parts: &[&str]) {
+    let lines: Vec<String> = snapshot.distinct_findings().map(Finding::line).collect();
+    assert!(lines.iter().any(|line| parts.iter().all(|part| line.contains(part))), "{lines:#?}");
+}
+
+#[test]
+fn the_remedy_names_the_missing_node() {
+    assert_finding(&of_text(&alone(), &Outside::default()), &["not joined", "Next: pcs cluster start n2"]);
+
+    let inquorate = alone().replace("have-quorum='1'", "have-quorum='0'");
+    assert_finding(&of_text(&inquorate, &Outside::default()), &["no quorum", "Next: bring back n2"]);
+}
+
+/// A lone node on which the link check of a virtual IP fails.
+fn failed_link(impairment: &str) -> Snapshot {
+    let mut parts = String::new();
+    for (id, provider, agent) in
+        [("v", "heartbeat", "IPaddr2"), ("v-hook", "relevo", "vip-hook"), ("v-link", "relevo", "healthcheck")]
+    {
+        parts += &format!(
+            "<primitive id='{id}' class='ocf' provider='{provider}' type='{agent}'><meta_attributes id='{id}-m'>\
+             <nvpair id='{id}-o' name='relevo-vip' value='v'/></meta_attributes></primitive>"
+        );
+    }
+    let ban = "<rsc_location id='relevo-v' rsc='v'><rule id='vr' score='-INFINITY'>\
+        <expression id='ve' attribute='v-link' operation='eq' value='0'/></rule></rsc_location>";
+    let attributes = format!(
+        "</lrm><transient_attributes id='1'><instance_attributes id='t'><nvpair id='t1' name='v-link' value='0'/>\
+         <nvpair id='t2' name='v-link-impairment' value='{impairment}'/></instance_attributes></transient_attributes>"
+    );
+    let cib = alone().replace("</resources><constraints>", &format!("{parts}</resources><constraints>{ban}"));
+    of_text(&cib.replace("</lrm>", &attributes), &Outside::default())
+}
+
+#[test]
+fn a_lone_node_without_a_network_says_that_it_is_cut_off() {
+    assert_finding(&failed_link("2"), &["n1 is cut off", "another node", "Next: check the network of n1"]);
+}
+
+#[test]
+fn a_failed_hook_is_no_fault_of_the_network() {
+    let snapshot = failed_link("3");
+    assert_finding(&snapshot, &["repair the --on-gain command on n1", "pcs resource refresh v-hook"]);
+    assert!(!snapshot.health.primitives["v"].place.may_run_elsewhere);
+}
+
+#[test]
+fn a_drain_in_progress_advises_waiting() {
+    let stopping = "expected='member'><lrm id='2'><lrm_resources><lrm_resource id='db' class='lsb' type='x'>\
+        <lrm_rsc_op id='db_last_0' operation_key='db_stop_0' operation='stop' interval='0' call-id='-1' rc-code='193' \
+        op-status='-1' transition-key='1:2:0:x' transition-magic='-1:193;1:2:0:x' last-rc-change='990'/>\
+        <lrm_rsc_op id='db_monitor_10000' operation_key='db_monitor_10000' operation='monitor' interval='10000' call-id='5' \
+        rc-code='0' op-status='0' transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' last-rc-change='900'/>\
+        </lrm_resource></lrm_resources></lrm></node_state>";
+    let cib = CIB
+        .replace("</resources>", "<primitive id='db' class='lsb' type='x'/></resources>")
+        .replace("expected='member'/>", stopping);
+    let snapshot = of_text(&cib, &Outside::default());
+    assert_finding(&snapshot, &["db is being moved off n2", "Next: wait"]);
+    assert_eq!(snapshot.health.services["db"], health::Level::Down);
+}

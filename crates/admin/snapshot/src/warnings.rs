@@ -17,7 +17,7 @@ use xml::Document;
 
 use crate::{
     Cause, Code, Collection, Finding, Kind, Outside, Resource, RingSettings, Severity, Snapshot, State,
-    hazards,
+    causes, hazards,
 };
 
 /// The most findings about displaced resources. One offline node may displace hundreds.
@@ -42,7 +42,8 @@ pub(crate) fn quorum(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
             "This partition has no quorum: resources that require quorum cannot run",
             "Esta partición no tiene quórum: los recursos que lo requieren están detenidos"
         );
-        found.push(Finding::serious(Code::NoQuorum, "", summary, Remedy::FindMissingNodes));
+        let remedy = causes::restore_nodes(snapshot).unwrap_or(Remedy::FindMissingNodes);
+        found.push(Finding::serious(Code::NoQuorum, "", summary, remedy));
     }
 
     if outside.ring.is_some_and(|ring| ring.device.is_some())

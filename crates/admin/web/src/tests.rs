@@ -648,5 +648,5 @@ fn the_overview_reports_a_lost_quorum_once_with_its_remedy() {
     let state = ClusterState::Running(Arc::new(Running { snapshot, cib }));
     let page = document(&state, &View::Overview, &viewer(ALL), None, None);
     assert_eq!(page.to_lowercase().matches("no quorum").count(), 1, "{page}");
-    assert!(page.contains("corosync-quorumtool"), "{page}");
+    assert!(page.contains("bring back "), "{page}");
 }

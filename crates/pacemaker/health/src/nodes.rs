@@ -15,10 +15,7 @@ pub fn is_in_standby(node: &NodeState) -> bool {
 
 pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
     let mut found = Vec::from_iter(quorum(state, facts));
-    let gap = facts.fencing_gap.as_ref().or(facts.unrepaired_fencing.as_ref());
-    if gap.is_some() && state.config.options.fencing_enabled {
-        found.push(Problem { detail: gap.cloned(), ..Problem::new(Level::Degraded, Reason::Unfenceable) });
-    }
+    found.extend(unfenceable(state, facts));
     if facts.error.is_some() {
         let unreadable = Problem::new(Level::Unknown, Reason::Unreadable);
         found.push(Problem { origin: Origin::Expected, detail: facts.error.clone(), ..unreadable });
@@ -62,6 +59,12 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
             accepted::is_silenced(&health.silenced, &problem, problem.node.as_deref().as_slice());
         health.add(problem, is_silenced);
     }
+}
+
+pub(crate) fn unfenceable(state: &ClusterState, facts: &Facts) -> Option<Problem> {
+    let gap = facts.fencing_gap.as_ref().or(facts.unrepaired_fencing.as_ref())?;
+    let problem = Problem { detail: Some(gap.clone()), ..Problem::new(Level::Degraded, Reason::Unfenceable) };
+    state.config.options.fencing_enabled.then_some(problem)
 }
 
 pub(crate) fn quorum(state: &ClusterState, facts: &Facts) -> Option<Problem> {
@@ -112,7 +115,8 @@ fn missing(state: &ClusterState, node: NodeIdx, facts: &Facts, is_withdrawn: boo
         cib_model::status::node_named(&state.config.cib, name).is_some_and(|it| it.expected().is_some());
     let is_lost = facts.is_lost(name) || (!facts.has_left(name) && (own.expected_up || !was_seen));
     let origin = if is_lost && !is_withdrawn { Origin::Fault } else { Origin::Expected };
-    Some(Problem { origin, ..Problem::new(Level::Degraded, Reason::NodeOffline).on(name) })
+    let detail = (is_lost && !was_seen && !facts.is_lost(name)).then(|| "it has not joined yet".into());
+    Some(Problem { origin, detail, ..Problem::new(Level::Degraded, Reason::NodeOffline).on(name) })
 }
 
 fn unhealthy(state: &ClusterState, node: NodeIdx, pings: &[String]) -> Option<Problem> {

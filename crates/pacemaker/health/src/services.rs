@@ -435,7 +435,7 @@ impl<'a, 't> Assessment<'a, 't> {
         let mut stops = PlannedStop::all(&state.config.cib, state.config.settings.now_s);
         let top = state.resource(state.config.top(service.first())).configured_id();
         Primitive {
-            place: Place { nodes, address: address.flatten() },
+            place: Place { nodes, address: address.flatten(), may_run_elsewhere: false },
             owner: self.checks.owners.get(service.id).cloned().unwrap_or_else(|| top.to_string()),
             is_service: !resource.is_fence_device
                 && !resource.is_connection
@@ -495,7 +495,8 @@ impl<'a, 't> Assessment<'a, 't> {
             problems.iter().filter(|it| matches!(it.reason, Reason::CheckFailed { since_ms: Some(_) }));
         nodes.retain(|node| failing.clone().all(|it| it.node.as_ref() != Some(node)));
         let keeps_quorum = crate::nodes::quorum(self.state, self.facts).is_none();
-        if nodes.is_empty() || !keeps_quorum { Failover::Nowhere } else { Failover::To(nodes) }
+        let is_blocked = crate::nodes::unfenceable(self.state, self.facts).is_some();
+        if nodes.is_empty() || !keeps_quorum || is_blocked { Failover::Nowhere } else { Failover::To(nodes) }
     }
 
     fn lack_of_redundancy(&self, service: &Service<'_>) -> Option<Problem> {

@@ -348,3 +348,15 @@ fn the_event_log_has_the_reason_of_a_failed_check() {
     }
     assert_eq!(texts, ["a on n1: the check failed: refused", "a on n1: the check passes again"]);
 }
+
+#[test]
+fn nothing_fails_over_while_fencing_would_fail() {
+    let resources = primitive("a", "") + "<primitive id='f' class='stonith' type='fence_x'/>";
+    let text = cib(&resources, "", ["a:start:0", ""]).replace("value='false'", "value='true'");
+    let schedule = scheduler::schedule(Document::parse(&text).unwrap(), &Default::default()).unwrap();
+    let mut facts = Facts::default();
+    assert_eq!(Health::of(&schedule, &facts).primitives["a"].failover, Failover::To(vec!["n2".into()]));
+
+    facts.fencing_gap = Some("f is disabled".into());
+    assert_eq!(Health::of(&schedule, &facts).primitives["a"].failover, Failover::Nowhere);
+}

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use base::Role;
 use base::iso8601::Zone;
 use event_log::history::duration;
+use event_log::incident::Incident;
 use snapshot::health::{Failover, Level};
 use snapshot::{CheckState, Node, NodeState, Resource, Severity, Snapshot, State, Topic};
 use status::Remedy;
@@ -38,9 +39,10 @@ pub(super) fn render(snapshot: &Snapshot, rows_max: usize, has_colour: bool) -> 
     short_table(&mut page, ["NODE", "STATE", "CHECKS"], nodes.collect(), rows_max);
 
     let mut topics = snapshot.digest(now_ms, Zone::Local(sys::clock::utc_offset_s));
-    // An incident that has ended is of interest only if it is newer than the open ones.
-    let opened_ms = snapshot.incidents.iter().filter(|it| it.is_open()).map(|it| it.began_ms).max();
-    topics.retain(|it| it.incident.is_none_or(|it| it.is_open() || Some(it.began_ms) > opened_ms));
+    // An incident that has ended is of interest only if it is more serious or newer than the open ones.
+    let rank = |it: &Incident| (it.has_impact(), it.began_ms);
+    let highest = snapshot.incidents.iter().filter(|it| it.is_open()).map(rank).max();
+    topics.retain(|it| it.incident.is_none_or(|it| it.is_open() || Some(rank(it)) > highest));
     let (warnings, problems): (Vec<_>, Vec<_>) = topics.iter().partition(|it| it.is_warning());
     for (list, command) in [(problems, "relevo doctor"), (warnings, "relevo warnings")] {
         for topic in list.iter().take(ITEMS_MAX) {
@@ -126,6 +128,7 @@ fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
         (State::Failed, _) => (Style::Red, "failed"),
         (State::Blocked, _) => (Style::Red, "blocked"),
         (State::Unknown, _) => (Style::Red, "unknown"),
+        _ if primitive.is_some_and(|it| it.place.may_run_elsewhere) => (Style::Red, "unknown"),
         (State::Stopped, _) | (_, Some(Level::Down)) => (Style::Red, "down"),
         _ if !service.is_managed => (Style::Yellow, "unmanaged"),
         (_, Some(Level::Unknown)) => (Style::Yellow, "unknown"),
@@ -223,6 +226,9 @@ fn describe(page: &mut Page, topic: &Topic<'_>, now_ms: i64) {
         advise(page, "Next:    ", remedy);
     }
     if let Some(remedy) = topic.lead.and_then(|it| it.last_resort.as_ref()) {
+        if topic.remedy.is_none() {
+            page.paragraph("Next:    ", Style::Plain, "wait for the fencing, or bring the node back");
+        }
         advise(page, "Or:      ", remedy);
     }
     if let Some(incident) = topic.incident {

@@ -65,24 +65,35 @@ impl Incident {
         one_line(&if cause.starts_with(&impact) { cause } else { format!("{impact}: {cause}") })
     }
 
-    /// The headline as the subject of a message. If that is too long, the agent's own words stand for the cause.
+    /// The headline as the subject of a message. If that is too long, the cause is shortened.
     #[must_use]
     pub fn subject(&self, label: &str, now_ms: i64) -> String {
         let fits = |text: &str| text.chars().count() <= SUBJECT_CHARS_MAX;
-        let reported = match (&self.cause, &self.trigger) {
-            (Some(cause), _) => cause.detail.as_ref(),
-            (None, Trigger::OperationFailed { reason, .. }) => Some(reason),
-            _ => None,
-        };
-
         let mut subject = one_line(&format!("{label}: {}", self.headline(now_ms)));
-        if let Some(words) = reported.filter(|_| !fits(&subject)) {
+        if let Some(words) = self.short_cause().filter(|_| !fits(&subject)) {
             subject = one_line(&format!("{label}: {} ({words})", self.impact(now_ms)));
         }
         if !fits(&subject) {
             subject = subject.chars().take(SUBJECT_CHARS_MAX - "...".len()).collect::<String>() + "...";
         }
         subject
+    }
+
+    /// The node, and what its agent or check has reported.
+    fn short_cause(&self) -> Option<String> {
+        let (node, words) = match (&self.cause, &self.trigger) {
+            (Some(cause), _) if matches!(cause.reason, Reason::LinkDown { .. }) => {
+                return Some(cause.summary().english);
+            }
+            (Some(cause), _) => (cause.node.as_ref(), cause.detail.as_ref()?),
+            (None, Trigger::OperationFailed { node, reason, .. }) => (Some(node), reason),
+            (None, Trigger::NodeLost { nodes, quorum_lost: true }) => {
+                return Some(format!("no quorum without {}", nodes.join(", ")));
+            }
+            _ => return None,
+        };
+        let unnamed = node.filter(|node| !words.contains(*node));
+        Some(unnamed.map_or_else(|| words.clone(), |node| format!("{node}: {words}")))
     }
 
     fn impact(&self, now_ms: i64) -> Text {
@@ -95,6 +106,11 @@ impl Incident {
 
         if self.waits.contains(&Wait::Quorum) {
             return text!("services may be down", "los servicios pueden estar caídos");
+        }
+        let is_out_of_sight = |id: &&str| self.places.get(*id).is_some_and(|it| it.may_run_elsewhere);
+        if !down.is_empty() && down.iter().all(is_out_of_sight) {
+            let names = Text::list(&down);
+            return text!("{names} may be down", "{names:#} quizá sin servicio");
         }
         if !down.is_empty() {
             let down = with_verb(&down, "is", "are");
@@ -117,9 +133,7 @@ impl Incident {
             _ if self.has_unknown_downtime() => {
                 text!("the downtime is unknown", "se desconoce la inactividad")
             }
-            (_, Some(id)) => {
-                text!("the downtime is in incident {id}", "la inactividad consta en el incidente {id}")
-            }
+            (_, Some(_)) => text!("there was no further downtime", "no hubo más inactividad"),
             _ => text!("no downtime was observed", "no se observó inactividad"),
         }
     }
@@ -169,7 +183,7 @@ impl Incident {
         }
 
         let names = with_verb(&names, "is", "are");
-        if self.waits.contains(&Wait::Quorum) {
+        if self.waits.contains(&Wait::Quorum) || main.may_run_elsewhere {
             return text!(
                 "{names} not in service in this partition",
                 "{names:#} sin servicio en esta partición"

@@ -77,6 +77,9 @@ pub struct Place {
     pub nodes: Vec<String>,
     /// Of a virtual IP.
     pub address: Option<String>,
+    /// The observer is cut off from an unfenced node, which may have the address.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_run_elsewhere: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -282,6 +285,15 @@ impl Incident {
         (-SKEW_MS..=RECENT_MS).contains(&now_ms.saturating_sub(self.updated_ms))
     }
 
+    /// Whether clients were affected, or may have been.
+    #[must_use]
+    pub fn has_impact(&self) -> bool {
+        !self.outages.is_empty()
+            || !self.duplicates.is_empty()
+            || !self.unobserved.is_empty()
+            || self.severity() == Severity::Critical
+    }
+
     #[must_use]
     pub fn severity(&self) -> Severity {
         if !self.is_open() {
@@ -384,11 +396,23 @@ impl Incident {
     }
 }
 
-/// The incidents that a status shows: the open ones, newest first, and then the one that ended last if it is recent.
+/// The incidents that a status shows: the open ones, newest first, and then up to two that have ended recently.
 #[must_use]
 pub fn current(all: Vec<Incident>, now_ms: i64) -> Vec<Incident> {
     let (mut shown, ended): (Vec<_>, Vec<_>) = all.into_iter().partition(Incident::is_open);
     shown.reverse();
-    shown.extend(ended.into_iter().filter(|it| it.is_recent(now_ms)).max_by_key(|it| it.updated_ms));
+    shown.extend(latest(ended, |it| it, now_ms));
+    shown
+}
+
+/// The recent incident that ended last. A harmless one must not displace an outage, so the last outage follows it.
+fn latest<T>(mut ended: Vec<T>, incident: impl Fn(&T) -> &Incident, now_ms: i64) -> Vec<T> {
+    ended.retain(|it| incident(it).is_recent(now_ms));
+    ended.sort_by_key(|it| incident(it).updated_ms);
+
+    let mut shown = Vec::from_iter(ended.pop());
+    if !shown.iter().any(|it| incident(it).has_impact()) {
+        shown.extend(ended.into_iter().rfind(|it| incident(it).has_impact()));
+    }
     shown
 }

@@ -263,14 +263,12 @@ impl Table {
         self.rows.iter().map(|row| row.incident.clone()).collect()
     }
 
-    /// The part that a status needs: the open incidents, and the latest one that has recently ended.
+    /// The part that a status needs: the open incidents, and up to two that have recently ended.
     #[must_use]
     pub fn current(&self, now_ms: i64) -> Table {
         let (mut rows, ended): (Vec<_>, Vec<_>) = self.rows.iter().partition(|row| row.incident.is_open());
-        let resolved = ended
-            .into_iter()
-            .filter(|row| row.incident.state == super::State::Resolved && row.incident.is_recent(now_ms));
-        rows.extend(resolved.max_by_key(|row| row.incident.updated_ms));
+        let resolved = ended.into_iter().filter(|row| row.incident.state == super::State::Resolved);
+        rows.extend(super::latest(resolved.collect(), |row: &&Row| &row.incident, now_ms));
         Table { rows: rows.into_iter().cloned().collect(), attempts: self.attempts.clone() }
     }
 }

@@ -202,3 +202,24 @@ fn a_move_just_before_the_loss_of_its_target_is_no_part_of_the_incident() {
     let found: Vec<_> = outages.iter().map(|it| (it.from_node.as_str(), it.time.length_ms())).collect();
     assert_eq!(found, [("n2", 1_000)]);
 }
+
+#[test]
+fn the_subject_of_a_lost_quorum_names_it_and_the_nodes() {
+    let trigger = Trigger::NodeLost { nodes: vec!["nodo2".into(), "nodo3".into()], quorum_lost: true };
+    let mut incident = Incident::new("i".into(), 0, trigger);
+    incident.waits.push(event_log::incident::Wait::Quorum);
+    let subject = incident.subject("CRITICAL shop", 0);
+    assert!(subject.contains("quorum") && subject.contains("nodo2, nodo3"), "{subject}");
+}
+
+#[test]
+fn a_node_that_is_cut_off_does_not_claim_an_outage() {
+    let mut dc = Dc::new(Options::default());
+    let mut cut_off = health(&down(), &[]);
+    cut_off.primitives.get_mut("a").unwrap().place.may_run_elsewhere = true;
+    dc.incidents.handle_health(dc.now, Some(cut_off));
+    assert_eq!(dc.wait(30), [Critical]);
+
+    let news = dc.last_news();
+    assert!(news.starts_with("a may be down") && news.contains("in this partition"), "{news}");
+}

@@ -137,7 +137,12 @@ fn an_outage_during_a_warning_has_its_own_key_and_only_it_reaches_a_pager() {
     assert_eq!(story.each_ref().map(|cib| dc.run(cib, 30)), [[Warning], [Critical], [Info], [Info]]);
     let keys: Vec<_> = dc.sent.iter().map(|due| &due.row.incident.id).collect();
     assert!(keys[0] != keys[1] && keys[0] == keys[3] && keys[1] == keys[2]);
-    assert!(dc.last_news().starts_with(&format!("the downtime is in incident {}", keys[1])));
+    assert!(dc.last_news().starts_with("there was no further downtime"));
+    let shown = dc.incidents.table().current(dc.now.wall_ms).incidents();
+    assert!(
+        shown.iter().any(|it| it.id == *keys[1]),
+        "the warning has ended last, but does not displace the outage"
+    );
 
     let mut dc = Dc::new(Options { is_critical_only: true, ..Options::default() });
     assert_eq!(story.map(|cib| dc.run(&cib, 30)).concat(), [Critical, Info]);
