@@ -97,6 +97,11 @@ fn an_outage_names_what_prevents_the_failover() {
 
     o.configure("pcs resource ban vip nodo2.example.com; pcs node unstandby nodo2.example.com");
     status(&["vip is down", "move or ban: pcs resource clear vip", "!relevo why"]);
+
+    o.configure("pcs resource clear vip");
+    status(&["serving nodo2"]);
+    o.c.lab.cut("nodo1").unwrap();
+    status(&["vip may be down", "cut off", "!vip is down"]);
 }
 
 fn a_reader_has_no_controls(o: &OnCall) {
