@@ -8,12 +8,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use base::{INFINITY, Score};
 
 use super::capacity;
+use super::possible::sibling_to_join;
 use super::primaries::{Anchor, prefer_instances, zone};
 use super::units::{Link, Unit};
 use super::{Board, ScoreReason, ScoreTable, table};
 use crate::constraints::{Colocation, ColocationIdx};
 use crate::node_map::{NodeMask, Scores};
-use crate::{ResourceIdx, Role};
+use crate::{NodeIdx, ResourceIdx, Role};
 
 /// The most optional colocations in a row that pass a preference on. Each one weakens it, and the limit keeps long chains cheap.
 const OPTIONAL_LINKS_MAX: u32 = 4;
@@ -96,18 +97,20 @@ enum Round {
 }
 
 /// Which scores of the followers count.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Outlook {
     /// Those before any decision.
     Own,
-    /// Those that the earlier decisions have left.
+    /// Those that the earlier decisions have left to a follower that takes precedence.
     Remaining,
+    /// Those on the nodes where its other primaries can run too.
+    Joint,
 }
 
 /// The wishes that can be granted to the followers of a unit, whose scores on its possible nodes are `scores`.
 /// The `full` nodes have no room for the unit.
 pub(super) fn wishes(board: &Board<'_>, unit: Unit, scores: Scores, full: &NodeMask) -> Vec<Wish> {
-    walk(board, unit, scores, full, Outlook::Remaining)
+    walk(board, unit, scores, full, Outlook::Joint)
 }
 
 /// How much the followers of a clone or bundle can set against a negative score on each node. Other instances serve those that run
@@ -136,6 +139,7 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
 
     // The unit could stay only where it has a score.
     let occupied = NodeMask::of(board.occupied_nodes(unit).filter(|node| scores.get(*node).is_some()));
+    let is_held = unit.role().is_some() && occupied.nodes().any(|node| is_held(board, paths.clone(), node));
 
     let mut deferred = BTreeMap::<Round, VecDeque<Path>>::new();
     while let Some(path) = paths.pop().or_else(|| deferred.values_mut().find_map(VecDeque::pop_front)) {
@@ -160,8 +164,14 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
             continue;
         }
         let mut preferred = preference(board, unit, path, outlook);
+        if outlook == Outlook::Joint && path.weight > 0.0 && !may_join(board, unit, path, &scores, &preferred)
+        {
+            preferred = preference(board, unit, path, Outlook::Remaining);
+        }
+
         // A ban moves the unit only if the follower can come along. One that stays where it is still speaks for its own followers.
-        let is_futile = path.weight > 0.0 && is_futile_ban(&preferred, possible, &occupied);
+        let reachable = if is_held { &occupied } else { possible };
+        let is_futile = path.weight > 0.0 && is_futile_ban(&preferred, reachable, &occupied);
         if is_futile {
             preferred = scores.map(|own| own.and(Some(Score::ZERO)));
         }
@@ -224,6 +234,41 @@ pub(super) fn report_limit(board: &mut Board<'_>) {
     }
 }
 
+/// Whether the other primaries of a follower, which leave it the `joint` scores, may limit the nodes of a unit with these `scores`.
+fn may_join(board: &Board<'_>, unit: Unit, path: Path, scores: &Scores, joint: &Scores) -> bool {
+    // No constraint relates the unit to those primaries, so its own pin or optional colocation comes first.
+    let is_optional = |link: &Link| !board.placement.colocation(link.colocation).is_mandatory();
+    let rejected = scores.combine(joint, |own, theirs| own.filter(|_| theirs <= Some(Score::MINUS_INFINITY)));
+    if highest(&rejected) == Score::INFINITY || board.relations.of(unit).primaries.iter().any(is_optional) {
+        return false;
+    }
+
+    // A node from which the follower itself is banned is lost in any case.
+    let own = &board.own_scores[path.last.other.resource()];
+    let is_lost = |node| rejected.get(node).is_some() && own.get(node) > Some(Score::MINUS_INFINITY);
+    !board.occupied_nodes(unit).any(is_lost) || sibling_to_join(board, unit, path.last.other).is_some()
+}
+
+/// Whether an unmanaged follower keeps a promotion on its node against the bans of the others. As with Pacemaker, a ban
+/// overrides only the followers before it, and those up to the end of its first branch.
+fn is_held(board: &Board<'_>, mut paths: Vec<Path>, node: NodeIdx) -> bool {
+    let mut seen = BTreeSet::new();
+    let mut is_banned = false;
+    let mut is_held = false;
+    while let Some(path) = paths.pop() {
+        let follower = path.last.other.resource();
+        let waiting = paths.len();
+        if path.is_binding && seen.insert(follower) {
+            let own = board.state.resource_state(follower);
+            is_banned |= board.own_scores[follower].get(node) <= Some(Score::MINUS_INFINITY);
+            is_held = !is_banned && (is_held || (!own.managed && own.active_on == [node]));
+            extend(board, path.last.other, Some(path), &mut paths);
+        }
+        is_banned &= paths.len() > waiting;
+    }
+    is_held
+}
+
 /// Whether a follower rejects all nodes that the unit occupies, although it can run on no other.
 fn is_futile_ban(preferred: &Scores, possible: &NodeMask, occupied: &NodeMask) -> bool {
     occupied.count() > 0
@@ -255,11 +300,13 @@ fn is_waiting(board: &Board<'_>, unit: Unit, path: Path) -> bool {
 
 /// A follower's scores within the limits of the earlier decisions. They count only if the follower takes precedence, or if the unit
 /// could leave it without a node. Otherwise they would move the unit for nothing.
-fn remaining_scores(board: &Board<'_>, unit: Unit, path: Path) -> Option<Scores> {
+fn remaining_scores(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Option<Scores> {
     let follower = path.last.other;
     let table = &board.placement.tables[follower.resource()];
     let first = &board.placement.colocations[path.first];
-    if matches!(unit, Unit::Promoted(_)) && !(first.primary_role.is_some() && first.influence) {
+    if outlook == Outlook::Own
+        || (unit.role().is_some() && !(first.primary_role.is_some() && first.influence))
+    {
         return None;
     }
 
@@ -287,7 +334,8 @@ fn remaining_scores(board: &Board<'_>, unit: Unit, path: Path) -> Option<Scores>
     // A running primary is not interrupted for a stopped follower of lower precedence.
     let is_waiting = is_waiting(board, unit, path);
     let links = &board.relations.of(follower).primaries;
-    let must_meet = is_at_stake && (has_role(board, follower) || !has_role(board, unit));
+    let must_meet =
+        outlook == Outlook::Joint && is_at_stake && (has_role(board, follower) || !has_role(board, unit));
     if !(is_waiting || must_meet) || links.len() < 2 {
         return None;
     }
@@ -367,10 +415,7 @@ fn has_influence(board: &Board<'_>, colocation: &Colocation, primary: Unit) -> b
 /// A follower's own score on each node of the unit.
 fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Scores {
     let follower = path.last.other;
-    let remaining = match outlook {
-        Outlook::Own => None,
-        Outlook::Remaining => remaining_scores(board, unit, path),
-    };
+    let remaining = remaining_scores(board, unit, path, outlook);
     let mut scores = remaining.unwrap_or_else(|| board.own_scores[follower.resource()].clone());
 
     // If the first member of a group cannot run, the ban that the others share with it must not cause a switchover.
@@ -387,6 +432,7 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Sc
         Unit::Promoted(_) => board.placement.colocations[path.first].primary_role == Some(Role::Promoted),
     };
     if path.is_binding
+        && outlook == Outlook::Joint
         && decides_node
         && !matches!(follower, Unit::Promoted(_))
         && possible.count() > 0

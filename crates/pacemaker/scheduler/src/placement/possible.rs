@@ -79,24 +79,33 @@ impl Possible {
     }
 }
 
-/// The pairs of otherwise unrelated primaries of one dependent, in which the first cannot have its role on the present node of
-/// the second. Each is given as the step that leads to its role.
+/// The other primary of a follower, if a healthy unit may move to join it. The unit must be a primitive that serves only this
+/// follower, so that the move interrupts nothing else. With a third colocation, the follower might stay stopped all the same.
+pub(super) fn sibling_to_join(board: &Board<'_>, unit: Unit, follower: Unit) -> Option<Unit> {
+    let [one, other] = board.relations.of(follower).primaries[..] else { return None };
+    let [dependent] = board.relations.dependents(unit) else { return None };
+    let top = |resource| board.state.config.top(resource);
+    let mut uses = board.placement.requirements.iter().filter(|need| need.prerequisite == unit.step());
+    let is_free = matches!(unit, Unit::Single(_))
+        && dependent.other == follower
+        && board.relations.of(unit).primaries.is_empty()
+        && uses.all(|need| top(need.dependent.resource) == top(follower.resource()));
+    is_free.then_some(if one.other == unit { other.other } else { one.other })
+}
+
+/// The pairs of primaries in which the second joins the first, because that cannot have its role on their present node.
+/// Each is given as the step that leads to its role.
 pub(super) fn separations(board: &Board<'_>, units: &[Unit]) -> BTreeSet<[Step; 2]> {
     let is_possible = |unit, node| board.placement.possible.nodes(unit).get(node);
     let mut pairs = BTreeSet::new();
-    // The slot at the bottom of each unit's stack.
-    let mut bases: Vec<_> = (0..Unit::slots(board.state)).collect();
     for &unit in units {
-        let primaries = || board.relations.supports(unit).filter(|one| !matches!(one, Unit::Instances(_)));
-        for free in primaries() {
-            bases[unit.slot()] = bases[free.slot()];
-            for node in board
-                .occupied_nodes(free)
-                .filter(|node| is_possible(free, *node) && !is_possible(unit, *node))
+        for free in board.relations.supports(unit) {
+            if let Some(node) = board.occupied_nodes(free).find(|node| !is_possible(unit, *node))
+                && let Some(banned) = sibling_to_join(board, free, unit)
+                && is_possible(free, node)
+                && !is_possible(banned, node)
             {
-                let mut others = primaries().filter(|other| bases[other.slot()] != bases[free.slot()]);
-                let banned = others.find(|other| !is_possible(*other, node));
-                pairs.extend(banned.map(|banned| [banned.step(), free.step()]));
+                pairs.insert([banned.step(), free.step()]);
             }
         }
     }

@@ -1,10 +1,15 @@
-//! A healthy primary moves for a follower if, and only if, that lets the follower run.
+//! A healthy primary moves for a follower only if that lets the follower run.
 
 use super::*;
 
 impl Example {
     fn running(self, id: &str, meta: &str) -> Example {
         self.primitive(id, meta).started(id, 1, 0)
+    }
+
+    fn job_with_two_primaries() -> Example {
+        let example = Example::default().running("fs", "").running("ip", "").running("job", "");
+        example.colocate("job", "fs").colocate("job", "ip")
     }
 
     fn with_promoted_db(mut self, dependent: &str, score: &str) -> Example {
@@ -46,9 +51,10 @@ fn the_ban_of_a_follower_that_can_run_nowhere_causes_no_takeover() {
     assert_eq!(calls(&example.schedule()), ["stop web n1"]);
 }
 
+/// Pacemaker leaves the address behind, and stops the web server.
 #[test]
-fn the_ban_of_either_primary_moves_the_whole_stack() {
-    for banned in ["ip", "fs", "db-clone"] {
+fn the_ban_of_the_storage_moves_the_whole_stack() {
+    for banned in ["fs", "db-clone"] {
         // The transition may be aborted after the stop of the follower.
         for results in ["start=0@1", "start=0@1 stop=0@2"] {
             let example = Example::default()
@@ -140,16 +146,54 @@ fn a_switchover_for_one_follower_does_not_strand_another() {
 /// Pacemaker moves only the banned primary, so a failure of that move must not interrupt the other one.
 #[test]
 fn a_primary_joins_another_only_after_that_has_arrived() {
-    for (banned, sequence) in
-        [("ip", ["ip_start_0 n2", "db_demote_0 n1"]), ("db-clone", ["db_promote_0 n2", "ip_stop_0 n1"])]
+    let example = Example::job_with_two_primaries().with_promoted_db("fs", "INFINITY").ban("db-clone", "n1");
+    assert_sequence(&example.schedule(), &["fs_start_0 n2", "ip_stop_0 n1"]);
+}
+
+#[test]
+fn a_primary_with_commitments_of_its_own_does_not_join_another() {
+    let job = || Example::job_with_two_primaries().ban("fs", "n1");
+    for (name, example) in [
+        ("promoted role", job().with_promoted_db("ip", "INFINITY")),
+        ("optional colocation", job().with_promoted_db("ip", "2000")),
+        ("pin", job().prefer("ip", "n1")),
+        ("other dependent", job().running("web", "").colocate("web", "ip")),
+        ("dependent in maintenance", job().running("web", "maintenance=true").colocate("web", "ip")),
+        ("ordering", job().running("web", "maintenance=true").order("ip", "web")),
+    ] {
+        assert_eq!(calls(&example.schedule()), ["start fs n2", "stop fs n1", "stop job n1"], "{name}");
+    }
+}
+
+#[test]
+fn a_primary_does_not_join_another_on_a_node_that_their_follower_must_avoid() {
+    let example = Example::job_with_two_primaries()
+        .primitive("rival", "")
+        .started("rival", 2, 0)
+        .ban("rival", "n1")
+        .colocate_with("job", "rival", "score='-INFINITY'")
+        .ban("fs", "n1");
+    assert_eq!(calls(&example.schedule()), ["start fs n2", "stop fs n1", "stop job n1"]);
+}
+
+#[test]
+fn another_primary_does_not_prevent_a_requested_move() {
+    let example = Example::job_with_two_primaries().with_promoted_db("fs", "INFINITY").prefer("ip", "n2");
+    assert_eq!(calls(&example.schedule()), ["start ip n2", "stop ip n1", "stop job n1"]);
+}
+
+#[test]
+fn an_unmanaged_follower_in_a_later_branch_prevents_a_switchover() {
+    for (banned, unmanaged, moves) in
+        [("ip", "target", false), ("block", "target", false), ("ip", "block", true)]
     {
-        let example = Example::default()
-            .running("ip", "")
-            .running("web", "")
-            .with_promoted_db("web", "INFINITY")
-            .colocate("web", "ip")
-            .ban(banned, "n1");
-        assert_sequence(&example.schedule(), &sequence);
+        let mut example = Example::default().running("ip", "").with_promoted_db("ip", "INFINITY");
+        for id in ["block", "target"] {
+            let meta = if id == unmanaged { "is-managed=false" } else { "" };
+            example = example.running(id, meta).colocate(id, "ip");
+        }
+        let schedule = example.ban(banned, "n1").schedule();
+        assert_eq!(has(&schedule, "db_demote_0 n1"), moves, "{banned} {unmanaged}");
     }
 }
 
