@@ -239,7 +239,11 @@ fn may_join(board: &Board<'_>, unit: Unit, path: Path, scores: &Scores, joint: &
     // No constraint relates the unit to those primaries, so its own pin or optional colocation comes first.
     let is_optional = |link: &Link| !board.placement.colocation(link.colocation).is_mandatory();
     let rejected = scores.combine(joint, |own, theirs| own.filter(|_| theirs <= Some(Score::MINUS_INFINITY)));
-    if highest(&rejected) == Score::INFINITY || board.relations.of(unit).primaries.iter().any(is_optional) {
+    // A pin to another node does not take the unit away from a working service.
+    let can_stay =
+        board.occupied_nodes(unit).any(|node| scores.get(node).is_some() && rejected.get(node).is_none());
+    let is_pinned = highest(&rejected) == Score::INFINITY && !can_stay;
+    if is_pinned || board.relations.of(unit).primaries.iter().any(is_optional) {
         return false;
     }
 

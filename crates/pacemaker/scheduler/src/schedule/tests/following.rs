@@ -176,10 +176,11 @@ fn a_primary_does_not_join_another_on_a_node_that_their_follower_must_avoid() {
     assert_eq!(calls(&example.schedule()), ["start fs n2", "stop fs n1", "stop job n1"]);
 }
 
+/// Pacemaker stops the job. Clusters of 0.3.0 can be at rest in this state, and must stay so after an upgrade.
 #[test]
-fn another_primary_does_not_prevent_a_requested_move() {
+fn a_pin_does_not_separate_the_primaries_of_a_running_follower() {
     let example = Example::job_with_two_primaries().with_promoted_db("fs", "INFINITY").prefer("ip", "n2");
-    assert_eq!(calls(&example.schedule()), ["start ip n2", "stop ip n1", "stop job n1"]);
+    assert!(calls(&example.schedule()).is_empty());
 }
 
 #[test]
