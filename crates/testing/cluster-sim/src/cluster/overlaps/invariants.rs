@@ -37,6 +37,8 @@ struct Fencing {
     executor: NodeId,
     life: u64,
     since_ms: u64,
+    /// The target has been notified meanwhile, so the transition does not count on this fencing.
+    is_unplanned: bool,
 }
 
 /// The state of the checks.
@@ -104,7 +106,7 @@ impl Judge {
     }
 
     pub fn fencing_began(&mut self, target: NodeId, executor: NodeId, life: u64, since_ms: u64) {
-        self.fencings.insert(target, Fencing { executor, life, since_ms });
+        self.fencings.insert(target, Fencing { executor, life, since_ms, is_unplanned: false });
     }
 
     /// The target is off, which is the demote that was announced together with the fencing.
@@ -137,7 +139,7 @@ impl Cluster {
         let Some(fencing) = self.judge.as_mut().and_then(|judge| judge.fencings.remove(&target)) else {
             return;
         };
-        if self.incarnations(fencing.executor, fencing.life) {
+        if !fencing.is_unplanned && self.incarnations(fencing.executor, fencing.life) {
             self.judge(|judge| judge.fencing_ended(target, &fencing));
         }
     }
@@ -180,6 +182,9 @@ impl Cluster {
         let earlier = self.judge.as_mut().and_then(|judge| judge.announcements.remove(&key));
         if when != "pre" {
             return;
+        }
+        if let Some(fencing) = self.judge.as_mut().and_then(|judge| judge.fencings.get_mut(&id)) {
+            fencing.is_unplanned = true;
         }
         if let Some(missed) = earlier.and_then(|earlier| self.missed_notification(&key, &earlier)) {
             self.fail(missed);
