@@ -32,6 +32,13 @@ fn a_guest_runs_once_after_the_source_of_its_migration_is_fenced() {
     }
 }
 
+#[test]
+fn a_guest_runs_once_after_its_migration_has_completed_without_quorum() {
+    for seed in [27_853_814, 27_853_920] {
+        cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
+    }
+}
+
 /// In these, a second node fails during the fencing of the promoted instance's node, or the only survivor is in standby.
 #[test]
 fn faults_during_a_fencing_do_no_harm() {

@@ -7,7 +7,7 @@ use base::{OcfExit, OpStatus, Task};
 use cib_model::status::{Activity, Record, ResourceHistory};
 
 use super::chronology::{is_later, oldest_first};
-use super::{Presence, Reports};
+use super::{Presence, Reports, fencing};
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -98,8 +98,10 @@ pub(super) fn reconcile(state: &mut ClusterState, primitive: ResourceIdx, report
             continue;
         };
         if departure.is_pending() {
-            // The result will never arrive, so the target may hold a part of the resource.
-            if state.node_state(source).suspicions.decisive().is_some() {
+            // The result will never arrive, so the target may hold a part of the resource. Until the source can be
+            // fenced, the migration may still complete, and an earlier stop would then hide the arrival.
+            let awaits_quorum = state.config.options.fencing_enabled && !fencing::has_authority(state);
+            if state.node_state(source).suspicions.decisive().is_some() && !awaits_quorum {
                 state.observed.resources[primitive].remnants.push(target);
             }
             continue;
