@@ -27,7 +27,7 @@ reports! {
         RemovedRest { ids: String } = Other("Removed {ids}"),
         ServiceKept { id: String } = Other(
             "The cluster still runs {id}: it restarts the unit, and stops it in standby and with the cluster. To run it yourself, \
-             stop and remove it with 'pcs resource delete {id}', and then start the unit on each node"
+             use 'pcs resource unmanage {id} --monitor'. To stop it on all nodes and remove it, use 'pcs resource delete {id}'"
         ),
     }
 }

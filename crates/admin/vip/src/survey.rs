@@ -111,7 +111,9 @@ pub(super) enum Problem {
     NoInterface(String),
     #[error("the interface {0} is down")]
     InterfaceDown(String),
-    #[error("this node already has the address {0}; remove it, or stop the program that manages it")]
+    #[error(
+        "this node already has the address {0}; remove it, or stop the program that manages it. For keepalived, use 'relevo vip import'"
+    )]
     Assigned(IpAddr),
     #[error("another host ({mac}) already answers for {ip}")]
     Answered { ip: IpAddr, mac: String },
