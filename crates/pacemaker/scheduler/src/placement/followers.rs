@@ -3,6 +3,7 @@
 //! A primary is placed first, so it has to choose for its dependents too. An indirect one counts once, however many colocations lead
 //! to it, and none counts if it would leave the primary without a node.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::{INFINITY, Score};
@@ -34,14 +35,14 @@ pub(super) struct Wish {
     /// The unit's own colocation through which the follower is reached.
     colocation: ColocationIdx,
     /// The follower's own colocation on that way.
-    last: ColocationIdx,
+    last: Link,
 }
 
 impl Wish {
     pub fn reason(&self, amount: Option<Score>) -> ScoreReason {
         ScoreReason::Dependent {
             colocation: self.colocation,
-            last: self.last,
+            last: self.last.colocation,
             banned: (amount == Some(Score::MINUS_INFINITY)).then_some(self.follower),
         }
     }
@@ -103,6 +104,8 @@ enum Outlook {
     Own,
     /// Those that the earlier decisions have left to a follower that takes precedence.
     Remaining,
+    /// Those that the earlier decisions have left to any follower that the unit could strand.
+    Decided,
     /// Those on the nodes where its other primaries can run too.
     Joint,
 }
@@ -141,6 +144,9 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
     let occupied = NodeMask::of(board.occupied_nodes(unit).filter(|node| scores.get(*node).is_some()));
     let is_held = unit.role().is_some() && occupied.nodes().any(|node| is_held(board, paths.clone(), node));
 
+    let initial = scores.clone();
+    let claim = LazyCell::new(|| claim(board, unit, initial, full));
+
     let mut deferred = BTreeMap::<Round, VecDeque<Path>>::new();
     while let Some(path) = paths.pop().or_else(|| deferred.values_mut().find_map(VecDeque::pop_front)) {
         let possible = board.placement.possible.nodes(path.last.other);
@@ -164,9 +170,17 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
             continue;
         }
         let mut preferred = preference(board, unit, path, outlook);
-        if outlook == Outlook::Joint && path.weight > 0.0 && !may_join(board, unit, path, &scores, &preferred)
-        {
-            preferred = preference(board, unit, path, Outlook::Remaining);
+        if outlook == Outlook::Joint && path.weight > 0.0 {
+            // The other primaries of one follower must not prevent the failover or the requested move of another.
+            let open = scores.map(|own| own.is_some());
+            let left = open.and(&preferred.map(|theirs| theirs > Some(Score::MINUS_INFINITY)));
+            let is_obstacle =
+                (1..open.count()).contains(&left.count()) && left.and(&claim.nodes).count() == 0;
+            if !may_join(board, unit, path, &scores, &preferred) {
+                preferred = preference(board, unit, path, Outlook::Remaining);
+            } else if is_obstacle {
+                preferred = preference(board, unit, path, claim.outlook);
+            }
         }
 
         // A ban moves the unit only if the follower can come along. One that stays where it is still speaks for its own followers.
@@ -201,7 +215,7 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
                 follower: follower.resource(),
                 is_bound,
                 colocation: path.first,
-                last: path.last.colocation,
+                last: path.last,
             });
         }
 
@@ -232,6 +246,38 @@ pub(super) fn report_limit(board: &mut Board<'_>) {
              the preferences of indirect dependents; use smaller colocation sets"
 ));
     }
+}
+
+/// What the followers' own bans, failures and pins demand of a unit.
+struct Claim {
+    nodes: NodeMask,
+    /// What still counts for a follower whose other primaries exclude all these nodes.
+    outlook: Outlook,
+}
+
+/// Only a failover takes the unit from a primary that is already placed, so that a settled cluster stays at rest.
+fn claim(board: &Board<'_>, unit: Unit, scores: Scores, full: &NodeMask) -> Claim {
+    let mut outlook = Outlook::Decided;
+    let mut allowed = scores.map(|own| own.is_some());
+    let mut pinned = NodeMask::default();
+    for wish in walk(board, unit, scores, full, Outlook::Remaining) {
+        let possible = board.placement.possible.nodes(wish.last.other);
+        if possible.count() > 0 {
+            allowed = allowed.and(&wish.amounts.map(|amount| amount > Some(Score::MINUS_INFINITY)));
+            let pins = possible.and(&wish.amounts.map(|amount| amount == Some(Score::INFINITY)));
+            pinned = pinned.combine(&pins, |earlier, own| earlier || own);
+
+            if board
+                .occupied_nodes(wish.last.other)
+                .any(|node| wish.amounts.get(node) == Some(Score::MINUS_INFINITY))
+            {
+                outlook = Outlook::Remaining;
+            }
+        }
+    }
+
+    pinned = pinned.and(&allowed);
+    Claim { nodes: if pinned.count() > 0 { pinned } else { allowed }, outlook }
 }
 
 /// Whether the other primaries of a follower, which leave it the `joint` scores, may limit the nodes of a unit with these `scores`.
@@ -338,8 +384,9 @@ fn remaining_scores(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook)
     // A running primary is not interrupted for a stopped follower of lower precedence.
     let is_waiting = is_waiting(board, unit, path);
     let links = &board.relations.of(follower).primaries;
-    let must_meet =
-        outlook == Outlook::Joint && is_at_stake && (has_role(board, follower) || !has_role(board, unit));
+    let must_meet = matches!(outlook, Outlook::Decided | Outlook::Joint)
+        && is_at_stake
+        && (has_role(board, follower) || !has_role(board, unit));
     if !(is_waiting || must_meet) || links.len() < 2 {
         return None;
     }

@@ -79,18 +79,48 @@ impl Possible {
     }
 }
 
-/// The other primary of a follower, if a healthy unit may move to join it. The unit must be a primitive that serves only this
-/// follower, so that the move interrupts nothing else. With a third colocation, the follower might stay stopped all the same.
+/// The other primary of a follower, if a healthy unit may move to join it. The unit must be a primitive whose dependents all need
+/// that primary and can run on the same nodes, so that the move interrupts nothing else.
 pub(super) fn sibling_to_join(board: &Board<'_>, unit: Unit, follower: Unit) -> Option<Unit> {
-    let [one, other] = board.relations.of(follower).primaries[..] else { return None };
-    let [dependent] = board.relations.dependents(unit) else { return None };
+    if !matches!(unit, Unit::Single(_)) || !board.relations.of(unit).primaries.is_empty() {
+        return None;
+    }
+
+    let sibling = sole_sibling(board, unit, follower)?;
+    let possible = &board.placement.possible;
+    let needs_sibling = |dependent: Unit| {
+        board.state.is_controlled(dependent.resource())
+            && board.relations.supports(dependent).filter(|primary| [unit, sibling].contains(primary)).count()
+                == 2
+            && sole_sibling(board, unit, dependent) == Some(sibling)
+            && possible.nodes(dependent).nodes().eq(possible.nodes(follower).nodes())
+    };
+    let dependents = || board.relations.dependents(unit).iter().map(|link| link.other);
     let top = |resource| board.state.config.top(resource);
     let mut uses = board.placement.requirements.iter().filter(|need| need.prerequisite == unit.step());
-    let is_free = matches!(unit, Unit::Single(_))
-        && dependent.other == follower
-        && board.relations.of(unit).primaries.is_empty()
-        && uses.all(|need| top(need.dependent.resource) == top(follower.resource()));
-    is_free.then_some(if one.other == unit { other.other } else { one.other })
+    let is_free = dependents().any(|dependent| dependent == follower)
+        && (dependents().len() == 1 || dependents().all(needs_sibling))
+        && uses.all(|need| {
+            dependents().any(|dependent| top(dependent.resource()) == top(need.dependent.resource))
+        });
+    is_free.then_some(sibling)
+}
+
+/// The only other primary of a unit's dependent. A third one could keep the dependent stopped after a move, unless it is a clone that
+/// runs wherever the unit can.
+fn sole_sibling(board: &Board<'_>, unit: Unit, dependent: Unit) -> Option<Unit> {
+    let possible = &board.placement.possible;
+    let is_everywhere = |primary: Unit| {
+        let instances = board.state.resource(primary.resource()).children.iter();
+        let running = NodeMask::of(instances.filter_map(|instance| board.current_node(*instance)))
+            .and(possible.nodes(primary));
+        matches!(primary, Unit::Instances(_))
+            && board.relations.supports(dependent).any(|support| support == primary)
+            && possible.nodes(unit).nodes().all(|node| running.get(node))
+    };
+    let primaries = board.relations.of(dependent).primaries.iter().map(|link| link.other);
+    let mut siblings = primaries.filter(|primary| *primary != unit && !is_everywhere(*primary));
+    siblings.next().filter(|_| siblings.next().is_none())
 }
 
 /// The pairs of primaries in which the second joins the first, because that cannot have its role on their present node.

@@ -235,3 +235,41 @@ fn a_loop_of_colocations_starts_nothing_apart_from_its_unmanaged_first_resource(
     let example = Example::default().running("a", "is-managed=false").running("b", "").ban("b", "n1");
     assert_eq!(calls(&example.colocate("a", "b").colocate("b", "a").schedule()), ["stop b n1"]);
 }
+
+#[test]
+fn the_other_primary_of_one_follower_does_not_hold_back_another() {
+    let site = |meta| {
+        let example =
+            Example::default().running("ip", "").running("web", "").running("tape", meta).running("job", "");
+        example.colocate("web", "ip").colocate("job", "ip").colocate("job", "tape").ban("tape", "n2")
+    };
+    // The priority places the tape drive first, and 0.3.0 then leaves the cluster at rest.
+    assert!(calls(&site("priority=1").prefer("web", "n2").schedule()).is_empty());
+
+    for example in
+        [site("").ban("web", "n1"), site("priority=1").ban("web", "n1"), site("").prefer("web", "n2")]
+    {
+        assert_eq!(
+            calls(&example.schedule()),
+            ["start ip n2", "start web n2", "stop ip n1", "stop job n1", "stop web n1"]
+        );
+    }
+}
+
+#[test]
+fn a_primary_joins_another_if_all_its_dependents_can_follow() {
+    let site = |meta| {
+        Example::job_with_two_primaries()
+            .running("web", meta)
+            .colocate("web", "ip")
+            .colocate("web", "fs")
+            .ban("fs", "n1")
+    };
+    let schedule = site("").schedule();
+    assert_sequence(&schedule, &["fs_start_0 n2", "ip_stop_0 n1"]);
+    assert!(has(&schedule, "job_start_0 n2") && has(&schedule, "web_start_0 n2"));
+
+    for example in [site("maintenance=true"), site("").ban("web", "n2")] {
+        assert!(!has(&example.schedule(), "ip_stop_0 n1"));
+    }
+}
