@@ -255,7 +255,7 @@ struct Claim {
     outlook: Outlook,
 }
 
-/// Only a failover takes the unit from a primary that is already placed, so that a settled cluster stays at rest.
+/// While all followers can keep running, the unit stays with a primary that is already placed.
 fn claim(board: &Board<'_>, unit: Unit, scores: Scores, full: &NodeMask) -> Claim {
     let mut outlook = Outlook::Decided;
     let mut allowed = scores.map(|own| own.is_some());
@@ -267,10 +267,8 @@ fn claim(board: &Board<'_>, unit: Unit, scores: Scores, full: &NodeMask) -> Clai
             let pins = possible.and(&wish.amounts.map(|amount| amount == Some(Score::INFINITY)));
             pinned = pinned.combine(&pins, |earlier, own| earlier || own);
 
-            if board
-                .occupied_nodes(wish.last.other)
-                .any(|node| wish.amounts.get(node) == Some(Score::MINUS_INFINITY))
-            {
+            let is_banned = |node| wish.amounts.get(node) == Some(Score::MINUS_INFINITY);
+            if !has_role(board, wish.last.other) || board.occupied_nodes(wish.last.other).any(is_banned) {
                 outlook = Outlook::Remaining;
             }
         }

@@ -273,3 +273,16 @@ fn a_primary_joins_another_if_all_its_dependents_can_follow() {
         assert!(!has(&example.schedule(), "ip_stop_0 n1"));
     }
 }
+
+/// A failover is often planned again after some of its stops.
+#[test]
+fn a_follower_that_has_already_stopped_still_fails_over() {
+    for running in [&["ip", "job"][..], &["ip"], &[]] {
+        let mut example = Example::default().running("tape", "priority=1").ban("tape", "n2");
+        for id in ["ip", "job", "web"] {
+            example = if running.contains(&id) { example.running(id, "") } else { example.primitive(id, "") };
+        }
+        example = example.colocate("web", "ip").colocate("job", "ip").colocate("job", "tape");
+        assert!(has(&example.ban("web", "n1").schedule(), "web_start_0 n2"), "{running:?}");
+    }
+}
