@@ -24,7 +24,6 @@ impl ExitCode {
     pub const PROTOCOL: ExitCode = ExitCode(76);
     pub const NOPERM: ExitCode = ExitCode(77);
     pub const CONFIG: ExitCode = ExitCode(78);
-    pub const FATAL: ExitCode = ExitCode(100);
     pub const DISCONNECT: ExitCode = ExitCode(102);
     pub const OLD: ExitCode = ExitCode(103);
     pub const DIGEST: ExitCode = ExitCode(104);

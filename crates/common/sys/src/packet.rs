@@ -9,8 +9,6 @@ pub const ETHERTYPE_ARP: u16 = 0x0806;
 pub const ETHERTYPE_IPV4: u16 = 0x0800;
 /// EtherType of IPv6.
 pub const ETHERTYPE_IPV6: u16 = 0x86DD;
-/// Every EtherType.
-pub const ETHERTYPE_ALL: u16 = 0x0003;
 
 /// A socket for whole frames on one interface.
 #[derive(Debug)]

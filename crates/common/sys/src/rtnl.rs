@@ -280,14 +280,6 @@ impl Rtnl {
             .collect())
     }
 
-    /// Adds a default route.
-    pub fn add_default_route(&mut self, gateway: Ipv4Addr) -> Result<()> {
-        let body = [libc::AF_INET as u8, 0, 0, 0, libc::RT_TABLE_MAIN, 4, 0, libc::RTN_UNICAST, 0, 0, 0, 0];
-        let message =
-            Message::new(libc::RTM_NEWROUTE, CREATE, &body).attribute(libc::RTA_GATEWAY, &gateway.octets());
-        self.0.request(message).map(drop)
-    }
-
     pub fn neighbours(&mut self) -> Result<Vec<Neighbour>> {
         let replies = self.0.request(Message::new(libc::RTM_GETNEIGH, DUMP, &[0; NEIGHBOUR_BYTES]))?;
         Ok(replies.iter().filter_map(parse_neighbour).collect())

@@ -101,10 +101,6 @@ impl Cfg {
         parse_node_status(&answer)
     }
 
-    pub fn ring_reenable(&mut self) -> Result<(), Error> {
-        self.0.call(1, Writer::new(16)).map(drop)
-    }
-
     /// Kills Corosync on another node.
     pub fn kill_node(&mut self, node: NodeId, reason: &str) -> Result<(), Error> {
         if reason.len() > MAX_REASON_BYTES {

@@ -12,23 +12,14 @@ impl Status {
     pub const TIMEOUT: Status = Status(5);
     pub const TRY_AGAIN: Status = Status(6);
     pub const INVALID_PARAM: Status = Status(7);
-    pub const NO_MEMORY: Status = Status(8);
-    pub const BAD_HANDLE: Status = Status(9);
     pub const BUSY: Status = Status(10);
     pub const ACCESS: Status = Status(11);
     pub const NOT_EXIST: Status = Status(12);
     pub const NAME_TOO_LONG: Status = Status(13);
     pub const EXIST: Status = Status(14);
-    pub const NO_SPACE: Status = Status(15);
     pub const INTERRUPT: Status = Status(16);
     pub const NOT_SUPPORTED: Status = Status(19);
-    pub const MESSAGE_ERROR: Status = Status(22);
-    pub const QUEUE_FULL: Status = Status(23);
-    pub const TOO_BIG: Status = Status(26);
     pub const NO_SECTIONS: Status = Status(27);
-    pub const CONTEXT_NOT_FOUND: Status = Status(28);
-    pub const TOO_MANY_GROUPS: Status = Status(30);
-    pub const SECURITY: Status = Status(100);
 
     /// Upstream's name of the code.
     pub fn name(self) -> &'static str {

@@ -112,30 +112,9 @@ impl VoteQuorum {
         self.0.call(4, Writer::new(16)).map(drop)
     }
 
-    pub fn device_register(&mut self, name: &str) -> Result<(), Error> {
-        let name = device_name(name)?;
-        self.0.call(5, Writer::new(272).put(16, name)).map(drop)
-    }
-
     pub fn device_unregister(&mut self, name: &str) -> Result<(), Error> {
         let name = device_name(name)?;
         self.0.call(6, Writer::new(272).put(16, name)).map(drop)
-    }
-
-    pub fn device_rename(&mut self, old: &str, new: &str) -> Result<(), Error> {
-        let (old, new) = (device_name(old)?, device_name(new)?);
-        self.0.call(7, Writer::new(528).put(16, old).put(271, new)).map(drop)
-    }
-
-    /// The device's heartbeat: reports whether it votes for the partition with this ring id.
-    pub fn device_poll(&mut self, name: &str, cast_vote: bool, ring: RingId) -> Result<(), Error> {
-        let request = Writer::new(296).put(16, device_name(name)?).u32(272, u32::from(cast_vote));
-        self.0.call(8, request.node(280, ring.node).u64(288, ring.sequence)).map(drop)
-    }
-
-    pub fn device_master_wins(&mut self, name: &str, allow: bool) -> Result<(), Error> {
-        let request = Writer::new(280).put(16, device_name(name)?).u32(272, u32::from(allow));
-        self.0.call(9, request).map(drop)
     }
 
     /// The next event, without waiting.

@@ -26,7 +26,7 @@ pub use map::{KEY_MAX, KEY_MIN, Map, VALUE_MAX, Value, ValueType, check_key};
 pub use node::{Action, Node};
 use output::Ctx;
 pub use output::{Client, Counters, Message, Output, Service};
-pub use reload::{RELOAD_WARNING, config_prefixes};
+pub use reload::RELOAD_WARNING;
 pub use short_timeouts::{Agreement, FAST_TIMEOUTS_GROUP, SHORT_TIMEOUTS_GROUP};
 use sync::{Step, Sync};
 use totem::{Configuration, Delivery, Event, Instant, Level, RingId};

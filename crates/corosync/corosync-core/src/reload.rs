@@ -42,12 +42,6 @@ const FIXED: [&str; 17] = [
     "system.state_dir",
 ];
 
-/// Subtrees that a reload replaces.
-#[must_use]
-pub fn config_prefixes() -> &'static [&'static str] {
-    &PREFIXES
-}
-
 impl Services {
     /// Completes a reload with the keys of the new file, or with the reason why it is invalid.
     pub fn apply_reload(&mut self, outcome: Result<(Map, BTreeMap<NodeId, NodeLinks>), String>) {

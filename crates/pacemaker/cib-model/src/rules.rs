@@ -4,7 +4,6 @@ mod attribute;
 mod date;
 
 use base::iso8601::{Moment, Time};
-use base::parse_bool;
 use xml::{Document, Element, NodeId};
 
 use self::date::Schedule;
@@ -243,11 +242,6 @@ pub fn unpack_table(
         Some(value) => table.add(name, value),
         None => table.remove(name),
     })
-}
-
-/// A boolean attribute of an element; `None` if it is absent or not a boolean.
-pub fn bool_attr(doc: &Document, node: NodeId, name: &str) -> Option<bool> {
-    doc.attr(node, name).and_then(parse_bool)
 }
 
 #[cfg(test)]

@@ -24,7 +24,5 @@ pub const SCORE_UPDATE: u32 = 0x800;
 pub const SYNC_CALL: u32 = 0x1000;
 /// Do not update the last-written time.
 pub const NO_MTIME: u32 = 0x2000;
-/// Do not send change notifications.
-pub const INHIBIT_NOTIFY: u32 = 0x10000;
 /// Permitted without quorum.
 pub const QUORUM_OVERRIDE: u32 = 0x100000;

@@ -247,11 +247,6 @@ pub enum DateForm {
     Week,
 }
 
-/// The latest time that Pacemaker Explained allows in a date.
-pub fn end_of_time() -> Time {
-    Time { year: MAX_YEAR, day: 365, second: DAY_S - 1, offset_s: 0 }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
