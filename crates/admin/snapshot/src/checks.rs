@@ -2,11 +2,8 @@
 
 use base::{Text, text};
 use cib_model::resource::Resource;
-use cib_model::vip::{Level, Part, VirtualIp};
+use cib_model::vip::{Impairment, Level, Part, VirtualIp, impairment_attribute};
 use scheduler::observed::NodeState;
-
-/// The value of a link check's attribute `ID-impairment` while the command of `--on-gain` fails.
-const GAIN_FAILS: &str = "3";
 
 /// Later variants are worse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,8 +47,10 @@ pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str, observed: &NodeState) 
             };
 
             let failing_since_ms = found.failing_since_ms.filter(|_| state == CheckState::Failing);
-            let impairment = observed.attribute(&format!("{}-impairment", found.check));
-            let failed_hook = vip.parts(Part::Hook).next().filter(|_| impairment == Some(GAIN_FAILS));
+            let rank =
+                observed.attribute(&impairment_attribute(found.check)).and_then(|rank| rank.parse().ok());
+            let failed_hook =
+                vip.parts(Part::Hook).next().filter(|_| rank == Some(Impairment::GainFails as u8));
             let target =
                 if failed_hook.is_some() { Some("--on-gain".into()) } else { target(check.resource) };
             checks.push(Check {

@@ -115,6 +115,19 @@ pub fn warning_attribute(check: &str) -> String {
     format!("{check}-warning")
 }
 
+/// A fault despite which a virtual IP may be of use, from the least serious one. The nodes exchange the numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Impairment {
+    NoOwnAddress = 1,
+    InterfaceDown = 2,
+    GainFails = 3,
+}
+
+/// The node attribute with the rank of a fault despite which the node can hold the address. A higher rank is worse.
+pub fn impairment_attribute(check: &str) -> String {
+    format!("{check}-impairment")
+}
+
 /// The node attribute that is set while another host answers for an address that the node holds.
 pub fn conflict_attribute(check: &str) -> String {
     format!("{check}-conflict")

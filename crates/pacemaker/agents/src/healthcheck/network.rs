@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use cib_model::vip::Impairment;
 use sys::rtnl::{Address, Change, Link, Rtnl};
 
 use super::process;
@@ -71,14 +72,6 @@ impl Interfaces {
         let link = self.named(name)?;
         Some((link, choose(ip, std::slice::from_ref(link), &self.own).map(|(_, own)| own.ip)))
     }
-}
-
-/// A fault despite which a virtual IP may be of use, from the least serious one. The nodes exchange the numbers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Impairment {
-    NoOwnAddress = 1,
-    InterfaceDown = 2,
-    GainFails = 3,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

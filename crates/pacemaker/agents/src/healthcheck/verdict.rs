@@ -3,7 +3,8 @@
 use std::time::SystemTime;
 
 use cib_model::vip::{
-    Level, UNIT_SUFFIX, conflict_attribute, reason_attribute, since_attribute, warning_attribute,
+    Level, UNIT_SUFFIX, conflict_attribute, impairment_attribute, reason_attribute, since_attribute,
+    warning_attribute,
 };
 use pacemaker_client::{Attributes, Error, Place, Update};
 
@@ -15,11 +16,6 @@ const MAX_BATCH: usize = 200;
 /// The node attribute that is set while the node has been healthy for at least `stable_ms`.
 pub fn stable_attribute(check: &str) -> String {
     format!("{check}-stable")
-}
-
-/// The node attribute with the rank of a fault despite which the node can hold the address. A higher rank is worse.
-pub(crate) fn impairment_attribute(check: &str) -> String {
-    format!("{check}-impairment")
 }
 
 /// A connection to the attribute manager, which is opened when it is first needed.

@@ -7,13 +7,12 @@ use std::time::{Duration, Instant};
 
 use cib_model::resource::Resource;
 use cib_model::status::{self, Activity};
-use cib_model::vip::{self, CheckResult, Level, Part, VirtualIp};
+use cib_model::vip::{self, CheckResult, Level, Part, VirtualIp, impairment_attribute};
 use cib_model::{constraint, nodes};
 use pacemaker_client::{Cib, Place};
 use xml::Document;
 
 use crate::healthcheck::tracker::AUDIT_INTERVAL;
-use crate::healthcheck::verdict::impairment_attribute;
 
 /// The CIB shows the consequences of an event a little later, so it is read after pauses that double from this one.
 const FIRST_PAUSE: Duration = Duration::from_millis(40);

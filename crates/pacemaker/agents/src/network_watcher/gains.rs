@@ -5,9 +5,11 @@ use std::io;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
+use cib_model::vip::Impairment;
+
 use super::cluster::{Observer, Peer, Service};
 use super::{Duty, duty, wake};
-use crate::healthcheck::network::{Fault, Impairment};
+use crate::healthcheck::network::Fault;
 use crate::{Parameters, vip_hook};
 
 /// The pause between attempts doubles from the first value to the second.

@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 use std::time::Instant;
 
-use cib_model::vip::Level;
+use cib_model::vip::{Impairment, Level};
 use corosync_conf::{Section, Syntax};
 use sys::rtnl::Link;
 
@@ -15,7 +15,7 @@ use super::gains::Gains;
 use super::holdings::Holdings;
 use super::lone_start::LoneStart;
 use crate::healthcheck::Config;
-use crate::healthcheck::network::{Fault, Impairment, Interfaces};
+use crate::healthcheck::network::{Fault, Interfaces};
 use crate::healthcheck::tracker::Tracker;
 use crate::{Parameters, log};
 
