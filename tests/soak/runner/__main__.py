@@ -40,7 +40,7 @@ SELF_TESTS = (
 STANDBY_SELF_TESTS = (
     ("0 0 fence active", 5, {Verdict.FENCED}),
     ("0 8 fail active db monitor", 5, {Verdict.INTERRUPTED}),
-    ("0 2 crash active app", 5, {Verdict.UNSERVED}),
+    ("0 6 slow active app start 3; 0.2 2 crash active app", 5, {Verdict.UNSERVED}),
 )
 
 
