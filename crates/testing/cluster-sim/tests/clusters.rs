@@ -24,6 +24,14 @@ fn the_invariants_allow_for_refreshes_and_blocked_shutdowns() {
     }
 }
 
+/// In the first, the recipient of a notification crashes while the ring is broken. In the second, a fencing loses its coordinator.
+#[test]
+fn the_invariants_allow_for_what_the_dc_cannot_know() {
+    for seed in [1_798_875_186_239, 1_798_875_186_380] {
+        cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
+    }
+}
+
 /// In the first, the transition is aborted after the fencing. In the second, an administrator fences the DC.
 #[test]
 fn a_guest_runs_once_after_the_source_of_its_migration_is_fenced() {

@@ -168,6 +168,12 @@ impl Cluster {
         }
         self.end_daemon(id);
         self.judge(|judge| judge.daemon_crashed(id));
+        // While the ring waits for a dead member, the DC cannot learn of the crash, so it acts as if the daemon hung.
+        let nodes = &self.ring.nodes;
+        let is_dead = |member| !nodes.contains_key(member);
+        if nodes.get(&id).is_some_and(|node| node.core.engine.members().iter().any(is_dead)) {
+            self.judge(|judge| judge.daemon_hung(id));
+        }
         self.tell(format!("FAULT the manager of {} crashes", name(id)));
         // A daemon that is restarted promptly is no reason to fence its node, but its connections end with it.
         if self.judge.is_some() && self.script.is_none() {

@@ -50,6 +50,8 @@ pub(in crate::cluster) struct Judge {
     announcements: BTreeMap<(NodeId, String, String), Announcement>,
     /// By target.
     fencings: BTreeMap<NodeId, Fencing>,
+    /// By target: the node that an administrator has told to fence it, and the life of that node's daemon.
+    pub coordinators: BTreeMap<NodeId, (NodeId, u64)>,
     /// Resources with `on-fail=block` whose monitor has failed: where, and when in ms.
     blocked: BTreeMap<String, (NodeId, u64)>,
     /// When maintenance mode was last switched on, in ms.
@@ -136,6 +138,9 @@ impl Cluster {
 
     /// If the executor of a fencing is gone, the cluster never learns that it has succeeded.
     pub(in crate::cluster) fn judge_power_cut(&mut self, target: NodeId) {
+        if let Some(judge) = &mut self.judge {
+            judge.coordinators.remove(&target);
+        }
         let Some(fencing) = self.judge.as_mut().and_then(|judge| judge.fencings.remove(&target)) else {
             return;
         };
@@ -204,12 +209,14 @@ impl Cluster {
             .then(|| "is repeated while in flight".to_string())
     }
 
-    /// Only a DC in the partition of the fence agent can know about it.
+    /// Only a DC in the partition of the fence agent can know about it. If the coordinator is gone, the DC is told that the
+    /// fencing has failed, although the agent still runs.
     fn is_being_fenced(&self, judge: &Judge, id: NodeId, operation: &Operation) -> Option<String> {
         let fencing = judge.fencings.get(&id).filter(|_| activates(&operation.task))?;
         let dc = self.orderer(operation)?;
         let ring_ms = self.ring.ring_since.get(&dc)?.0 / 1_000_000;
         let is_known = self.incarnations(fencing.executor, fencing.life)
+            && judge.coordinators.get(&id).is_none_or(|&(node, life)| self.incarnations(node, life))
             && self.ring.nodes.get(&dc)?.core.engine.members().contains(&fencing.executor)
             && fencing.since_ms + IN_TRANSIT_MS < self.now_ms()
             && ring_ms + 10 < self.now_ms();
