@@ -383,8 +383,8 @@ fn remedy(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
     Some(match (&problem.reason, problem.resource.clone()) {
         (Reason::CheckFailed { .. }, _) => check_remedy(problem, snapshot),
         (Reason::MayRunTwice, _) => Remedy::Manual(text!(
-            "repair the cluster network, or power off one of the nodes",
-            "repare la red del clúster o apague uno de los nodos"
+            "repair the cluster network, or keep a node whose service works and power off the other",
+            "repare la red del clúster, o conserve un nodo cuyo servicio funcione y apague el otro"
         )),
         (Reason::Flapping { .. }, Some(id)) => Remedy::ShowEvents(id),
         (Reason::FenceDeviceFailed, Some(id)) => Remedy::RecheckFenceDevice(id),
@@ -403,7 +403,7 @@ fn remedy(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
         )),
         (Reason::NodeOffline, _) => Remedy::StartNode(node.into()),
         (Reason::NodeUnclean, _) if problem.detail.is_some() => Remedy::FenceNode(node.into()),
-        (Reason::NodeUnhealthy, _) => Remedy::ShowAttributes,
+        (Reason::NodeUnhealthy, _) => Remedy::ShowHealthAttributes,
         (Reason::NoQuorum | Reason::LastVote, _) => Remedy::ShowQuorum,
         (Reason::LinkDown { peer, .. }, _) => Remedy::Manual(text!(
             "check the cables and switches between {node} and {peer}",

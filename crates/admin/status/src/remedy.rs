@@ -265,8 +265,8 @@ impl Remedy {
                 "solo si ha comprobado que los nodos que faltan están apagados"
             ),
             Self::FenceNode(_) => text!(
-                "if fencing has failed, after fixing the fence device",
-                "si el fencing ha fallado, después de reparar el dispositivo"
+                "only if the node is still unclean after the fence device is fixed",
+                "solo si el nodo sigue UNCLEAN tras reparar el dispositivo"
             ),
             Self::ConfirmUnclean(_) | Self::ConfirmPending(_) => text!(
                 "only after verifying that it is powered off",
