@@ -21,7 +21,8 @@ pub(crate) fn remedy() -> String {
     {
         let id = quote(name.trim());
         return format!(
-            "A lab needs a privileged container. To use a copy of this one, run on its host:\n  \
+            "A lab needs a container that was started with --privileged. To use a copy of this one, if its id is {id}, \
+             run on its host:\n  \
              {engine} run --rm -it --privileged -u 0 --volumes-from {id} \"$({engine} commit {id})\" {command}"
         );
     }
