@@ -578,6 +578,17 @@ fn the_remedy_names_the_missing_node() {
     assert_finding(&of_text(&inquorate, &Outside::default()), &["no quorum", "Next: bring back n2"]);
 }
 
+/// `crm_mon -A` hides the attributes that begin with `#`.
+#[test]
+fn the_remedy_for_an_unhealthy_node_shows_its_health_attributes() {
+    let strategy =
+        "<nvpair id='h' name='node-health-strategy' value='migrate-on-red'/></cluster_property_set>";
+    let cib = CIB
+        .replace("name='standby' value='on'", "name='#health-disk' value='red'")
+        .replace("</cluster_property_set>", strategy);
+    assert_finding(&of_text(&cib, &Outside::default()), &["n2 is unhealthy", "Next: cibadmin --query"]);
+}
+
 /// A lone node on which the link check of a virtual IP fails.
 fn failed_link(impairment: &str) -> Snapshot {
     let mut parts = String::new();
