@@ -48,7 +48,8 @@ const PICTURES: [&str; 5] = ["overview.webp", "phone.webp", "reason.webp", "grap
 const PICTURES_MAX_BYTES: u64 = 400_000;
 
 /// A web site on two nodes, with a virtual IP, a file system and a database.
-const SITE: &str = "pcs stonith create power fence_lab pcmk_host_list='nodo1.example.com nodo2.example.com'; \
+const SITE: &str = "pcs stonith create power fence_lab pcmk_host_list='nodo1.example.com nodo2.example.com' \
+    pcmk_delay_base=nodo2.example.com:5s; \
     pcs property set stonith-enabled=true; pcs resource defaults update resource-stickiness=100; \
     pcs resource create DATA ocf:heartbeat:Filesystem device=tmpfs directory=/run/site fstype=tmpfs --group SITE; \
     pcs resource create WEB ocf:pacemaker:Dummy --group SITE; \
