@@ -140,7 +140,8 @@ getent passwd hacluster >/dev/null ||
     useradd -r -g haclient -s /sbin/nologin -c "cluster user" hacluster
 
 # Releases up to 0.3.0 gave the program the label of the daemons with a local rule, which an upgrade would keep.
-%posttrans
+# This is not done after the transaction, which zypper abandons if a later package is refused.
+%post
 if grep -qs 'bin/relevo ' /etc/selinux/*/contexts/files/file_contexts.local; then
     for path in /usr/sbin/relevo /usr/bin/relevo; do
         semanage fcontext -d $path 2>/dev/null || :
