@@ -32,6 +32,11 @@ fn the_invariants_allow_for_what_the_dc_cannot_know() {
     }
 }
 
+#[test]
+fn a_node_that_shuts_down_cannot_save_a_remote_node_from_fencing() {
+    cluster_sim::run_overlaps(1_798_875_186_861, &cluster_sim::Fault::ALL).unwrap();
+}
+
 /// In the first, the transition is aborted after the fencing. In the second, an administrator fences the DC.
 #[test]
 fn a_guest_runs_once_after_the_source_of_its_migration_is_fenced() {

@@ -268,8 +268,12 @@ impl Cluster {
     /// Whether any node in the partition of `at` may run a connection to a remote node.
     pub(crate) fn can_host_connections(&self, at: NodeId) -> bool {
         let mut members = self.ring.nodes.get(&at).into_iter().flat_map(|node| node.core.engine.members());
+        let daemon_of = |id| self.hosts.get(&id).and_then(|host| host.pacemaker.as_ref());
+        let is_leaving = |id| daemon_of(id).is_some_and(|daemon| daemon.controller().is_shutting_down());
         // A member that has failed may be fenced although it has returned.
-        members.any(|id| !self.is_in_standby(at, *id) && (*id == at || self.checks.is_blameless(*id)))
+        members.any(|id| {
+            !self.is_in_standby(at, *id) && !is_leaving(*id) && (*id == at || self.checks.is_blameless(*id))
+        })
     }
 
     /// Ends standby and maintenance mode. Returns whether there was anything to end.
