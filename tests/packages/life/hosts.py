@@ -121,6 +121,10 @@ class Host:
         shutil.copy(self.site.directory.parent / "relevo.run", self.root / "home/admin/relevo-test-apt.run")
         self.boot()
 
+        # A real installation outlasts the others' ARP entries for the former host.
+        for host in self.site.running():
+            host.execute(f"ip neighbour flush to {self.address}")
+
     def discard(self) -> None:
         self.cut_power()
         if self.root.is_mount():
