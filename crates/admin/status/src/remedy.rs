@@ -261,12 +261,12 @@ impl Remedy {
                 "muestra los miembros y el historial de fencing"
             ),
             Self::UnblockQuorum => text!(
-                "only after verifying that the missing nodes are powered off",
-                "solo si ha comprobado que los nodos que faltan están apagados"
+                "only after verifying that the missing nodes are powered off, and have no newer data",
+                "solo si ha comprobado que los nodos que faltan están apagados y no tienen datos más recientes"
             ),
             Self::FenceNode(_) => text!(
-                "only if the node is still unclean after the fence device is fixed",
-                "solo si el nodo sigue UNCLEAN tras reparar el dispositivo"
+                "only if it stays unclean after the device is fixed; if it still serves clients, check the network first",
+                "solo si sigue UNCLEAN tras reparar el dispositivo; si aún atiende a clientes, revise antes la red"
             ),
             Self::ConfirmUnclean(_) | Self::ConfirmPending(_) => text!(
                 "only after verifying that it is powered off",

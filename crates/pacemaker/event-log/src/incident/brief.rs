@@ -108,7 +108,7 @@ impl Incident {
             return text!("services may be down", "los servicios pueden estar caídos");
         }
         let is_out_of_sight = |id: &&str| self.places.get(*id).is_some_and(|it| it.may_run_elsewhere);
-        if !down.is_empty() && down.iter().all(is_out_of_sight) {
+        if !down.is_empty() && (self.may_be_split() || down.iter().all(is_out_of_sight)) {
             let names = Text::list(&down);
             return text!("{names} may be down", "{names:#} quizá sin servicio");
         }
@@ -138,11 +138,19 @@ impl Incident {
         }
     }
 
+    /// A lost node that could not be fenced may still serve clients.
+    fn may_be_split(&self) -> bool {
+        self.is_open()
+            && matches!(self.trigger, Trigger::NodeLost { .. })
+            && self.fencing.iter().any(|it| it.fenced_by.is_none() && it.last_failure.is_some())
+    }
+
     fn has_unknown_downtime(&self) -> bool {
         self.state == State::Unobserved
             || !self.unobserved.is_empty()
             || self.outages.iter().any(|it| it.is_unobserved)
             || matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. })
+            || matches!(self.trigger, Trigger::ClusterInterrupted { .. })
             || self.cause.as_ref().is_some_and(|it| it.reason == Reason::NoQuorum)
     }
 
@@ -183,7 +191,7 @@ impl Incident {
         }
 
         let names = with_verb(&names, "is", "are");
-        if self.waits.contains(&Wait::Quorum) || main.may_run_elsewhere {
+        if self.waits.contains(&Wait::Quorum) || main.may_run_elsewhere || self.may_be_split() {
             return text!(
                 "{names} not in service in this partition",
                 "{names:#} sin servicio en esta partición"

@@ -223,3 +223,22 @@ fn a_node_that_is_cut_off_does_not_claim_an_outage() {
     let news = dc.last_news();
     assert!(news.starts_with("a may be down") && news.contains("in this partition"), "{news}");
 }
+
+#[test]
+fn a_lost_node_that_cannot_be_fenced_may_still_serve() {
+    let mut dc = Dc::new(Options::default());
+    dc.note(loss());
+    dc.note(entry(
+        json!({"event": "fenced", "node": "n2", "action": "reboot", "by": "n1", "failure": "jammed"}),
+    ));
+    assert_eq!(dc.run(&pair(["", "offline"]), 30), [Critical]);
+
+    let news = dc.last_news();
+    assert!(news.starts_with("a may be down") && news.contains("in this partition"), "{news}");
+}
+
+#[test]
+fn the_downtime_of_a_power_cut_is_unknown() {
+    let incident = Incident::new("i".into(), 0, Trigger::ClusterInterrupted { node: "n1".into() });
+    assert_eq!(incident.brief(0).impact.english, "the downtime is unknown");
+}
