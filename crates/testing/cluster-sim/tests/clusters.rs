@@ -24,10 +24,10 @@ fn the_invariants_allow_for_refreshes_and_blocked_shutdowns() {
     }
 }
 
-/// In the first, the recipient of a notification crashes while the ring is broken. In the second, a fencing loses its coordinator.
+/// In the first, the recipient of a notification crashes while the ring is broken. In the others, a fencing loses its coordinator or its executor.
 #[test]
 fn the_invariants_allow_for_what_the_dc_cannot_know() {
-    for seed in [1_798_875_186_239, 1_798_875_186_380] {
+    for seed in [1_798_875_186_239, 1_798_875_186_380, 1_798_880_563_460] {
         cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
     }
 }
@@ -35,6 +35,11 @@ fn the_invariants_allow_for_what_the_dc_cannot_know() {
 #[test]
 fn a_node_that_shuts_down_cannot_save_a_remote_node_from_fencing() {
     cluster_sim::run_overlaps(1_798_875_186_861, &cluster_sim::Fault::ALL).unwrap();
+}
+
+#[test]
+fn a_guest_runs_once_if_the_dc_is_lost_as_the_target_of_its_migration() {
+    cluster_sim::run_overlaps(1_798_880_563_425, &cluster_sim::Fault::ALL).unwrap();
 }
 
 /// In the first, the transition is aborted after the fencing. In the second, an administrator fences the DC.

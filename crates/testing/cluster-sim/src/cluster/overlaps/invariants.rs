@@ -29,6 +29,8 @@ struct Announcement {
     at_ms: u64,
     /// The nodes on which the operation has not ended yet. An abort may skip it there, and then no post-notification is due.
     awaited: BTreeSet<NodeId>,
+    /// The node whose fence agent has completed the operation. If that node is lost, the DC may never get the result.
+    fenced_by: Option<NodeId>,
 }
 
 /// A fence agent that is about to cut the power of its target.
@@ -45,7 +47,7 @@ struct Fencing {
 #[derive(Debug, Default)]
 pub(in crate::cluster) struct Judge {
     /// The operation that ended last, and when, by node and resource.
-    last: BTreeMap<(NodeId, String), (Task, Instant)>,
+    last: BTreeMap<(NodeId, String), (Operation, Instant)>,
     /// By the node of the instance, its resource, and the announced operation.
     announcements: BTreeMap<(NodeId, String, String), Announcement>,
     /// By target.
@@ -63,7 +65,8 @@ pub(in crate::cluster) struct Judge {
 impl Judge {
     /// The daemon of a node has crashed, and with it any transition that it ran and any request that it had accepted.
     pub fn daemon_crashed(&mut self, id: NodeId) {
-        self.announcements.retain(|_, announcement| announcement.dc != id);
+        self.announcements
+            .retain(|_, announcement| announcement.dc != id && announcement.fenced_by != Some(id));
         self.refreshed.retain(|(node, _)| *node != id);
     }
 
@@ -114,8 +117,11 @@ impl Judge {
     /// The target is off, which is the demote that was announced together with the fencing.
     fn fencing_ended(&mut self, target: NodeId, fencing: &Fencing) {
         for ((.., operation), announcement) in &mut self.announcements {
-            if operation == Task::Demote.as_str() && announcement.at_ms + IN_TRANSIT_MS > fencing.since_ms {
-                announcement.awaited.remove(&target);
+            if operation == Task::Demote.as_str()
+                && announcement.at_ms + IN_TRANSIT_MS > fencing.since_ms
+                && announcement.awaited.remove(&target)
+            {
+                announcement.fenced_by = Some(fencing.executor);
             }
         }
     }
@@ -167,7 +173,7 @@ impl Cluster {
         let has_just_stopped = judge
             .last
             .get(&(id, resource.clone()))
-            .is_some_and(|(last, ended)| *last == Task::Stop && self.ring.now.since(*ended) < ROUND_TRIP);
+            .is_some_and(|(last, ended)| last.task == Task::Stop && self.ring.now.since(*ended) < ROUND_TRIP);
         if changes_resource(task) {
             let objection = (self.repeats(judge, id, operation))
                 .or_else(|| self.is_being_fenced(judge, id, operation))
@@ -197,15 +203,17 @@ impl Cluster {
         let nodes = meta(operation, &format!("notify_{announced}_uname")).unwrap_or_default();
         let awaited: BTreeSet<NodeId> = nodes.split_whitespace().filter_map(number).collect();
         if let Some(dc) = self.orderer(operation).filter(|_| !awaited.is_empty()) {
-            let announcement = Announcement { dc, at_ms: self.now_ms(), awaited };
+            let announcement = Announcement { dc, at_ms: self.now_ms(), awaited, fenced_by: None };
             self.judge(|judge| drop(judge.announcements.insert(key, announcement)));
         }
     }
 
     /// A node runs one operation of a resource at a time, so one that was ordered again begins just as the first one ends.
     fn repeats(&self, judge: &Judge, id: NodeId, operation: &Operation) -> Option<String> {
-        let (task, ended) = judge.last.get(&(id, operation.resource.clone()))?;
-        (*task == operation.task && *ended == self.ring.now)
+        let (last, ended) = judge.last.get(&(id, operation.resource.clone()))?;
+        // As upstream, a new DC orders another migration if the target of a pending one is lost.
+        let has_same_target = meta(last, "migrate_target") == meta(operation, "migrate_target");
+        (last.task == operation.task && has_same_target && *ended == self.ring.now)
             .then(|| "is repeated while in flight".to_string())
     }
 
@@ -268,7 +276,7 @@ impl Cluster {
         let dc = self.orderer(operation);
         self.forget_replaced_transitions();
         let Some(judge) = &mut self.judge else { return };
-        judge.last.insert((id, resource.clone()), (task.clone(), now));
+        judge.last.insert((id, resource.clone()), (operation.clone(), now));
         if blocks && operation.interval_ms > 0 && rc != 0 {
             judge.blocked.entry(resource.clone()).or_insert((id, now_ms));
         }
