@@ -91,6 +91,10 @@ impl Judge {
     pub fn node_lost(&mut self, id: NodeId) {
         self.daemon_crashed(id);
         self.node_left(id);
+
+        // Its agents may still end, but the DC gets no results. Only a demotion is completed by the fencing.
+        self.announcements
+            .retain(|(.., operation), it| operation == Task::Demote.as_str() || !it.awaited.contains(&id));
     }
 
     pub fn refreshed(&mut self, id: NodeId, resource: &str) {
