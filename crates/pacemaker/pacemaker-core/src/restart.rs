@@ -7,11 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::{NodeId, OpStatus, Task};
-use cib_model::status::Record;
+use cib_model::status::{Activity, Record, ResourceHistory};
 use controller::message::{Messages, Route};
 use executor::history::status_of;
 use executor::{Agent, FinishStatus, InheritedAgent, Operation, Recurrence, Report};
 use pacemaker_wire::own::controller::SUPERVISOR_RESTARTED;
+use scheduler::ClusterState;
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
@@ -184,6 +185,7 @@ impl Restart {
 
         let mut agents: BTreeMap<String, InheritedAgent> =
             restored.agents.into_iter().map(|agent| (agent.operation.resource.clone(), agent)).collect();
+        let migratable = if has_state { migratable_resources(shared) } else { BTreeSet::new() };
         let mut kept = Vec::new();
         for saved in restored.resources {
             let id = saved.id().to_string();
@@ -195,7 +197,9 @@ impl Restart {
             for call_id in history.children().filter_map(|entry| entry.attr("call-id")?.parse().ok()) {
                 shared.executor.continue_after(call_id);
             }
-            if has_state && saved.is_conclusive(agents.get(&id)) {
+            // A live migration arrives without any operation on this node, and its source may be gone with its history.
+            let may_have_arrived = migratable.contains(&id) && saved.is_stopped();
+            if has_state && !may_have_arrived && saved.is_conclusive(agents.get(&id)) {
                 restore_resource(shared, saved);
                 kept.push(id);
             } else {
@@ -283,6 +287,13 @@ impl SavedResource {
         self.history.root_element().attr("id").unwrap_or_default()
     }
 
+    fn is_stopped(&self) -> bool {
+        let latest = ResourceHistory::new(self.history.root_element()).latest();
+        // A failed monitor also reports the resource as stopped, but its recovery depends on that record.
+        let result = latest.filter(|record| record.is_probe() || record.task() == Some(Task::Stop));
+        self.changing.is_none() && result.and_then(Record::activity) == Some(Activity::Stopped)
+    }
+
     /// Whether the history, together with the result of `agent`, says what state the resource is in.
     fn is_conclusive(&self, agent: Option<&InheritedAgent>) -> bool {
         let history = self.history.root_element();
@@ -314,6 +325,16 @@ impl SavedResource {
             self.history.remove(entry);
         }
     }
+}
+
+/// The scheduler reads the option, because it can come from a template or from the defaults.
+fn migratable_resources(shared: &Shared) -> BTreeSet<String> {
+    let env = env!(shared);
+    let state = ClusterState::read(env.cib.clone(), &env.scheduler_options());
+
+    let migratable =
+        state.config.resources.indices().filter(|index| state.resource_state(*index).allow_migrate);
+    migratable.map(|index| state.resource(index).id.to_string()).collect()
 }
 
 fn restore_status(shared: &mut Shared, status: &Document) {

@@ -42,6 +42,11 @@ fn a_guest_runs_once_if_the_dc_is_lost_as_the_target_of_its_migration() {
     cluster_sim::run_overlaps(1_798_880_563_425, &cluster_sim::Fault::ALL).unwrap();
 }
 
+#[test]
+fn a_guest_runs_once_if_the_target_of_its_migration_restarts_after_the_source_is_lost() {
+    cluster_sim::run_overlaps(1_798_882_534_258, &cluster_sim::Fault::ALL).unwrap();
+}
+
 /// In the first, the transition is aborted after the fencing. In the second, an administrator fences the DC.
 #[test]
 fn a_guest_runs_once_after_the_source_of_its_migration_is_fenced() {
