@@ -35,9 +35,13 @@ impl LostMigrations {
     }
 
     /// Removes the history of each target from the scheduler's input, until that node has a newer result.
-    pub fn hide_outdated(&self, input: &mut Document) {
+    pub fn hide_outdated(&self, input: &mut Document, has_fencing: bool) {
         for (resource, migration) in &self.0 {
-            let is_recorded = history_on(input, &migration.source, resource).and_then(destination).is_some();
+            // Without fencing, the scheduler ignores the history of an offline node.
+            let is_read =
+                has_fencing || status::node_named(input, &migration.source).is_some_and(NodeState::is_online);
+            let is_recorded =
+                is_read && history_on(input, &migration.source, resource).and_then(destination).is_some();
             let Some(history) = history_on(input, &migration.target, resource) else { continue };
             if !is_recorded && denial(history) == Some(&migration.denial) {
                 input.remove(history.element().id());

@@ -47,6 +47,11 @@ fn a_guest_runs_once_if_the_target_of_its_migration_restarts_after_the_source_is
     cluster_sim::run_overlaps(1_798_882_534_258, &cluster_sim::Fault::ALL).unwrap();
 }
 
+#[test]
+fn a_guest_runs_once_if_the_source_of_its_migration_is_lost_without_fencing() {
+    cluster_sim::run_overlaps(1_798_882_534_661, &cluster_sim::Fault::ALL).unwrap();
+}
+
 /// In the first, the transition is aborted after the fencing. In the second, an administrator fences the DC.
 #[test]
 fn a_guest_runs_once_after_the_source_of_its_migration_is_fenced() {

@@ -5,6 +5,7 @@ use xml::{Document, Element};
 
 use super::Controller;
 use crate::evidence::Exchange;
+use crate::fencing::has_fencing;
 use crate::isolation::{Eviction, QuorumLoss};
 use crate::membership::{Join, Quorum, names};
 use crate::status::{absent, clock, facts, node_states, nodes};
@@ -239,7 +240,7 @@ impl Controller {
             input.set_attr(input.root(), "no-quorum-panic", "1");
         }
         self.transitions.attempts().hide_nodes(&mut input);
-        self.lost_migrations.hide_outdated(&mut input);
+        self.lost_migrations.hide_outdated(&mut input, has_fencing(&env.options()));
 
         let unclean = absent::unclean(&self.cx, env).into_iter().map(|peer| peer.id);
         for id in unclean.chain(self.returns.excluded()) {
