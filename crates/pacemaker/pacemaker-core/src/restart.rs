@@ -289,7 +289,7 @@ impl SavedResource {
 
     fn is_stopped(&self) -> bool {
         let latest = ResourceHistory::new(self.history.root_element()).latest();
-        // A failed monitor also reports the resource as stopped, but its recovery depends on that record.
+        // A monitor of the stopped role is resumed, and finds an arrival by itself.
         let result = latest.filter(|record| record.is_probe() || record.task() == Some(Task::Stop));
         self.changing.is_none() && result.and_then(Record::activity) == Some(Activity::Stopped)
     }
