@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use base::{NodeId, OpStatus, Task};
-use cib_model::status::{Activity, Record, ResourceHistory};
+use base::{NodeId, OcfExit, OpStatus, Task};
+use cib_model::status::{self, Activity, Record, ResourceHistory};
 use controller::message::{Messages, Route};
 use executor::history::status_of;
 use executor::{Agent, FinishStatus, InheritedAgent, Operation, Recurrence, Report};
@@ -53,6 +53,8 @@ pub(crate) struct Restart {
     changing: BTreeMap<String, i32>,
     /// Results that wait for a DC. One that first appears in the history of a joining node would not raise a fail count.
     held: Option<Vec<Report>>,
+    /// Until this node has joined: the restored resources that are stopped, and have no failure that could forbid a start.
+    stopped: BTreeSet<String>,
     /// The daemon has left the cluster, and its successor must probe.
     has_left: bool,
     /// A shutdown was requested before the controller had joined its process group.
@@ -185,7 +187,6 @@ impl Restart {
 
         let mut agents: BTreeMap<String, InheritedAgent> =
             restored.agents.into_iter().map(|agent| (agent.operation.resource.clone(), agent)).collect();
-        let migratable = if has_state { migratable_resources(shared) } else { BTreeSet::new() };
         let mut kept = Vec::new();
         for saved in restored.resources {
             let id = saved.id().to_string();
@@ -197,9 +198,10 @@ impl Restart {
             for call_id in history.children().filter_map(|entry| entry.attr("call-id")?.parse().ok()) {
                 shared.executor.continue_after(call_id);
             }
-            // A live migration arrives without any operation on this node, and its source may be gone with its history.
-            let may_have_arrived = migratable.contains(&id) && saved.is_stopped();
-            if has_state && !may_have_arrived && saved.is_conclusive(agents.get(&id)) {
+            if has_state && saved.is_conclusive(agents.get(&id)) {
+                if saved.is_stopped() && !saved.has_failed() {
+                    self.stopped.insert(id.clone());
+                }
                 restore_resource(shared, saved);
                 kept.push(id);
             } else {
@@ -217,6 +219,20 @@ impl Restart {
             shared.executor.adopt(shared.now.ms, shared.now.wall_s, agent);
         }
         kept
+    }
+
+    /// Call before the history is sent to the DC. A live migration arrives without any operation on this node, so it must
+    /// be probed for if its source is gone. While the source is there, a probe would turn the migration into a restart.
+    pub fn forget_possible_arrivals(&mut self, shared: &mut Shared) {
+        let mut resources = std::mem::take(&mut self.stopped);
+        resources.retain(|resource| !is_held_by_member(&shared.cib, resource));
+        if resources.is_empty() {
+            return;
+        }
+
+        for resource in resources.intersection(&migratable_resources(shared)) {
+            shared.local.history.remove(resource);
+        }
     }
 
     /// Call before an operation begins: if it changes its resource, the saved state must say so first.
@@ -294,6 +310,13 @@ impl SavedResource {
         self.changing.is_none() && result.and_then(Record::activity) == Some(Activity::Stopped)
     }
 
+    /// A probe that found the resource active is recorded like a failure, but is none.
+    fn has_failed(&self) -> bool {
+        let is_discovery = |record: Record<'_>| record.is_probe() && record.exit() == Some(OcfExit::OK);
+        let mut records = ResourceHistory::new(self.history.root_element()).records();
+        records.any(|record| record.is_last_failure() && !is_discovery(record))
+    }
+
     /// Whether the history, together with the result of `agent`, says what state the resource is in.
     fn is_conclusive(&self, agent: Option<&InheritedAgent>) -> bool {
         let history = self.history.root_element();
@@ -325,6 +348,14 @@ impl SavedResource {
             self.history.remove(entry);
         }
     }
+}
+
+/// Whether a member of the cluster runs the resource, or is the source of its migration.
+fn is_held_by_member(cib: &Document, resource: &str) -> bool {
+    let members = status::nodes(cib).filter(|node| node.membership().is_present());
+    let mut latest = members.filter_map(|node| node.history(resource)?.latest());
+    latest
+        .any(|record| record.task() == Some(Task::MigrateTo) || record.activity() != Some(Activity::Stopped))
 }
 
 /// The scheduler reads the option, because it can come from a template or from the defaults.

@@ -193,6 +193,7 @@ impl Pacemaker {
             _ => {
                 let local = if task == "join_ack_nack" {
                     self.join_as_asked();
+                    self.restart.forget_possible_arrivals(&mut self.shared);
                     if self.has_corosync() {
                         self.release_results();
                     }
