@@ -31,6 +31,8 @@ struct Announcement {
     awaited: BTreeSet<NodeId>,
     /// The node whose fence agent has completed the operation. If that node is lost, the DC may never get the result.
     fenced_by: Option<NodeId>,
+    /// As upstream, the transition then ends before a demotion by fencing is confirmed (twin scenario `notify-recipient-lost`).
+    has_lost_recipient: bool,
 }
 
 /// A fence agent that is about to cut the power of its target.
@@ -95,6 +97,10 @@ impl Judge {
         // Its agents may still end, but the DC gets no results. Only a demotion is completed by the fencing.
         self.announcements
             .retain(|(.., operation), it| operation == Task::Demote.as_str() || !it.awaited.contains(&id));
+
+        for announcement in self.announcements.values_mut() {
+            announcement.has_lost_recipient |= !announcement.awaited.contains(&id);
+        }
     }
 
     pub fn refreshed(&mut self, id: NodeId, resource: &str) {
@@ -122,6 +128,7 @@ impl Judge {
     fn fencing_ended(&mut self, target: NodeId, fencing: &Fencing) {
         for ((.., operation), announcement) in &mut self.announcements {
             if operation == Task::Demote.as_str()
+                && !announcement.has_lost_recipient
                 && announcement.at_ms + IN_TRANSIT_MS > fencing.since_ms
                 && announcement.awaited.remove(&target)
             {
@@ -207,7 +214,13 @@ impl Cluster {
         let nodes = meta(operation, &format!("notify_{announced}_uname")).unwrap_or_default();
         let awaited: BTreeSet<NodeId> = nodes.split_whitespace().filter_map(number).collect();
         if let Some(dc) = self.orderer(operation).filter(|_| !awaited.is_empty()) {
-            let announcement = Announcement { dc, at_ms: self.now_ms(), awaited, fenced_by: None };
+            let announcement = Announcement {
+                dc,
+                at_ms: self.now_ms(),
+                awaited,
+                fenced_by: None,
+                has_lost_recipient: false,
+            };
             self.judge(|judge| drop(judge.announcements.insert(key, announcement)));
         }
     }
