@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from enum import StrEnum
+from itertools import permutations
 
 from live.lab import LabError, read_text
 
@@ -39,6 +40,7 @@ MEASURE = """
     done
     for place in /run /dev/shm; do echo $place files $(find $place -xdev | wc -l); done
     echo host zombies $(ps axo stat | grep -c Z)"""
+WAITS_FOR_ALL = "corosync-quorumtool -s | grep '^Flags:.*WaitForAll' | grep -v Quorate"
 LEFT_BY_COMMANDS = "//nvpair[@name='standby' or @name='maintenance-mode']|//rsc_location[starts-with(@id,'cli-')]"
 
 
@@ -200,6 +202,7 @@ class Judge:
 
         def check() -> str | None:
             self._withdraw_commands()
+            self._start_awaited_node(outcome)
             return health.any_defect(cluster)
 
         complaint, waited_s = self._await(check, ["db", *cluster.setup.exclusive_services], STABLE_S, timeout_s)
@@ -234,6 +237,22 @@ class Judge:
         selection = f'--xpath "{LEFT_BY_COMMANDS}"'
         script = f"cibadmin --query {selection} && cibadmin --delete-all --force {selection}"
         self._cluster.on(self._cluster.setup.nodes[0], script, 5)
+
+    def _start_awaited_node(self, outcome: Outcome) -> None:
+        """Starts a node whose Corosync was killed in this round, if its peer has restarted instead of fencing it.
+
+        As upstream, `wait_for_all` then keeps a pair down until an administrator acts.
+        """
+        cluster = self._cluster
+        if cluster.setup.node_count != 2 or not cluster.setup.has_fencing:
+            return
+
+        entries = cluster.ledger.entries(outcome.began)
+        for node, peer in permutations(cluster.setup.nodes):
+            was_killed = any(f" kill {node} " in entry and "corosync" in entry for entry in entries)
+            if was_killed and cluster.on(node, "! pgrep -x corosync").ok and cluster.on(peer, WAITS_FOR_ALL).ok:
+                cluster.ledger.note(f"{node} is started by hand, because {peer} waits for it")
+                cluster.start(node)
 
     def _judge_logs(self, outcome: Outcome) -> None:
         cluster = self._cluster
