@@ -27,9 +27,22 @@ fn the_invariants_allow_for_refreshes_and_blocked_shutdowns() {
 /// In the first, the recipient of a notification crashes while the ring is broken. In the others, the result of a fencing or of a start is lost.
 #[test]
 fn the_invariants_allow_for_what_the_dc_cannot_know() {
-    for seed in
-        [1_798_875_186_239, 1_798_875_186_380, 1_798_880_563_460, 1_798_882_534_303, 1_798_882_534_913]
-    {
+    for seed in [
+        1_798_875_186_239,
+        1_798_875_186_380,
+        1_798_880_563_460,
+        1_798_882_534_303,
+        1_798_882_534_913,
+        1_798_908_449_346,
+    ] {
+        cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
+    }
+}
+
+/// An administrator's fencing, an earlier transition and a later one perform an action that was announced and then skipped.
+#[test]
+fn no_post_notification_is_due_for_a_skipped_action() {
+    for seed in [1_798_908_449_248, 1_798_908_449_466, 1_798_908_449_551] {
         cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
     }
 }

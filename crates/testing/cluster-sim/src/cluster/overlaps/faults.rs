@@ -190,8 +190,6 @@ impl Cluster {
                 if let Some(at) = self.random.pick(&others).copied().filter(|_| self.has_fencing) {
                     self.tell(format!("FAULT {} is told to fence {}", name(at), name(id)));
                     self.blame(id);
-                    let life = self.hosts[&at].life;
-                    self.judge(|judge| _ = judge.coordinators.insert(id, (at, life)));
                     self.ask_to_fence(at, id);
                 }
             }

@@ -26,6 +26,7 @@ const ROUND_TRIP: Duration = Duration::from_millis(5);
 struct Announcement {
     /// The node that sent it.
     dc: NodeId,
+    transition: Option<i32>,
     at_ms: u64,
     /// The nodes on which the operation has not ended yet. An abort may skip it there, and then no post-notification is due.
     awaited: BTreeSet<NodeId>,
@@ -41,7 +42,7 @@ struct Fencing {
     executor: NodeId,
     life: u64,
     since_ms: u64,
-    /// The target has been notified meanwhile, so the transition does not count on this fencing.
+    /// The target has been notified itself, so the transition does not count on this fencing.
     is_unplanned: bool,
 }
 
@@ -54,7 +55,7 @@ pub(in crate::cluster) struct Judge {
     announcements: BTreeMap<(NodeId, String, String), Announcement>,
     /// By target.
     fencings: BTreeMap<NodeId, Fencing>,
-    /// By target: the node that an administrator has told to fence it, and the life of that node's daemon.
+    /// By target: the node that coordinates its fencing, and the life of that node's daemon.
     pub coordinators: BTreeMap<NodeId, (NodeId, u64)>,
     /// Resources with `on-fail=block` whose monitor has failed: where, and when in ms.
     blocked: BTreeMap<String, (NodeId, u64)>,
@@ -121,7 +122,10 @@ impl Judge {
     }
 
     pub fn fencing_began(&mut self, target: NodeId, executor: NodeId, life: u64, since_ms: u64) {
-        self.fencings.insert(target, Fencing { executor, life, since_ms, is_unplanned: false });
+        let mut received = self.announcements.keys();
+        let is_unplanned =
+            received.any(|(node, _, operation)| *node == target && operation == Task::Demote.as_str());
+        self.fencings.insert(target, Fencing { executor, life, since_ms, is_unplanned });
     }
 
     /// The target is off, which is the demote that was announced together with the fencing.
@@ -136,6 +140,10 @@ impl Judge {
             }
         }
     }
+}
+
+fn transition_of(operation: &Operation) -> Option<i32> {
+    TransitionKey::parse(&operation.transition_key).map(|key| key.transition)
 }
 
 fn changes_resource(task: &Task) -> bool {
@@ -216,6 +224,7 @@ impl Cluster {
         if let Some(dc) = self.orderer(operation).filter(|_| !awaited.is_empty()) {
             let announcement = Announcement {
                 dc,
+                transition: transition_of(operation),
                 at_ms: self.now_ms(),
                 awaited,
                 fenced_by: None,
@@ -289,8 +298,9 @@ impl Cluster {
             true => Vec::new(),
             false => vec![resource.clone()],
         };
-        // An action that a lost DC began does not complete what its successor has announced.
+        // An action completes only what its own transition has announced.
         let dc = self.orderer(operation);
+        let transition = transition_of(operation);
         self.forget_replaced_transitions();
         let Some(judge) = &mut self.judge else { return };
         judge.last.insert((id, resource.clone()), (operation.clone(), now));
@@ -298,7 +308,8 @@ impl Cluster {
             judge.blocked.entry(resource.clone()).or_insert((id, now_ms));
         }
         for ((_, notified, announced), announcement) in &mut judge.announcements {
-            if completed.contains(notified) && announced == task.as_str() && dc == Some(announcement.dc) {
+            let is_own = dc == Some(announcement.dc) && transition == announcement.transition;
+            if is_own && completed.contains(notified) && announced == task.as_str() {
                 announcement.awaited.remove(&id);
             }
         }

@@ -71,7 +71,6 @@ impl Ledger {
 impl Cluster {
     /// Records the coordinator if a fencer's message orders a fencing.
     pub(in crate::cluster) fn note_fence_order(&mut self, from: NodeId, to: &str, text: &str) {
-        let Some(ledger) = &mut self.ledger else { return };
         let Ok(message) = Document::parse(text) else { return };
         let root = message.root_element();
 
@@ -80,7 +79,12 @@ impl Cluster {
             && let Some(executor) = number(to)
             && let Some(target) = root.attr("st_target").and_then(number)
         {
-            ledger.coordinators.insert((executor, target), from);
+            if let Some(ledger) = &mut self.ledger {
+                ledger.coordinators.insert((executor, target), from);
+            }
+
+            let life = self.hosts.get(&from).map_or(0, |host| host.life);
+            self.judge(|judge| _ = judge.coordinators.insert(target, (from, life)));
         }
     }
 
