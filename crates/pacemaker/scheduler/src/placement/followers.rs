@@ -306,11 +306,14 @@ fn is_held(board: &Board<'_>, mut paths: Vec<Path>, node: NodeIdx) -> bool {
     while let Some(path) = paths.pop() {
         let follower = path.last.other.resource();
         let waiting = paths.len();
-        if path.is_binding && seen.insert(follower) {
+        if path.is_binding {
             let own = board.state.resource_state(follower);
             is_banned |= board.own_scores[follower].get(node) <= Some(Score::MINUS_INFINITY);
             is_held = !is_banned && (is_held || (!own.managed && own.active_on == [node]));
-            extend(board, path.last.other, Some(path), &mut paths);
+            // A follower that several ways lead to counts on each, but its branch is walked again only with another outcome.
+            if seen.insert((follower, is_banned, is_held)) {
+                extend(board, path.last.other, Some(path), &mut paths);
+            }
         }
         is_banned &= paths.len() > waiting;
     }

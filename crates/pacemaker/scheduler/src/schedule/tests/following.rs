@@ -199,6 +199,28 @@ fn an_unmanaged_follower_in_a_later_branch_prevents_a_switchover() {
 }
 
 #[test]
+fn an_unmanaged_follower_in_two_branches_prevents_a_switchover() {
+    let example = Example::default()
+        .running("fs", "")
+        .running("app", "")
+        .running("ip", "")
+        .running("web", "is-managed=false")
+        .with_promoted_db("fs", "INFINITY")
+        .colocate("app", "fs")
+        .colocate("ip", "fs")
+        .colocate("web", "app")
+        .colocate("web", "ip");
+    assert_eq!(calls(&example.ban("app", "n1").schedule()), ["stop app n1"]);
+}
+
+#[test]
+fn a_second_copy_of_an_unmanaged_resource_does_not_stop_its_loop_of_colocations() {
+    let example = Example::default().primitive("ip", "").started("ip", 2, 0).ban("ip", "n1");
+    let example = example.running("web", "is-managed=false").started("web", 2, 0);
+    assert!(calls(&example.colocate("ip", "web").colocate("web", "ip").schedule()).is_empty());
+}
+
+#[test]
 fn a_stack_outlasts_the_address_that_closes_its_loop_of_colocations() {
     for meta in ["", "is-managed=false"] {
         let stack = Example::default()
