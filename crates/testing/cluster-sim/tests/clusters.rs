@@ -63,6 +63,11 @@ fn a_guest_runs_once_if_the_target_of_its_migration_restarts_after_the_source_is
 }
 
 #[test]
+fn a_guest_runs_once_if_the_source_of_its_migration_returns_as_the_dc() {
+    cluster_sim::run_overlaps(1_798_910_371_507, &cluster_sim::Fault::ALL).unwrap();
+}
+
+#[test]
 fn a_guest_runs_once_if_the_source_of_its_migration_is_lost_without_fencing() {
     cluster_sim::run_overlaps(1_798_882_534_661, &cluster_sim::Fault::ALL).unwrap();
 }

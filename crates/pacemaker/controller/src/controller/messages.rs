@@ -175,6 +175,11 @@ impl Controller {
 
         let name = self.cx.peers.name(from).to_string();
         self.discarded.forget(&name);
+        // This node has not seen its own departure, and the CIB may still have its history from before a reboot.
+        if from == self.cx.config.id {
+            self.lost_migrations.note_departure(env.cib, &name);
+        }
+
         // A node that this DC has permitted to exit gets nothing to run, even if it joins once more.
         if !self.cx.peers.get(from).is_some_and(Peer::may_leave) {
             self.cx.account.note_join(from, env.now_ms);
