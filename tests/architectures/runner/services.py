@@ -30,7 +30,9 @@ def broken_colocations(cluster: Cluster, running: list[Service]) -> Iterator[tup
     def nodes(word: str) -> set[str]:
         name, wanted = qualified(word)
         roles = {"Promoted": ["Promoted"], "Unpromoted": ["Started"]}.get(wanted, ["Started", "Promoted"])
-        names = (cluster.architecture.leader(name), f"{name}-podman")
+        # A later member of a group can run without the first, if it is blocked or the first was deleted.
+        members = cluster.architecture.resources[name].members or [name]
+        names = (*map(cluster.architecture.leader, members), f"{name}-podman")
         return {node for resource, role, node in running if resource in names and role in roles}
 
     for statement in cluster.architecture.constraints:

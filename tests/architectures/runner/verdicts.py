@@ -98,11 +98,17 @@ def costs(cluster: Cluster) -> tuple[Counter[str], ...]:
 
 def is_harmful(ours: Run, reference: Run) -> bool:
     """Whether our run has a further danger, missing service, demotion or fencing."""
-    pairs = zip(costs(ours.cluster), costs(reference.cluster), strict=True)
+    pairs = list(zip(costs(ours.cluster), costs(reference.cluster), strict=True))
     dangers, missing, lesser = (own - right for own, right in pairs)
+    _, kept, spared = (right - own for own, right in pairs)
     for name in ours.cluster.architecture.resources:
         if ours.cluster.overrides.get((ours.cluster.architecture.top(name).name, "target-role")) == "Stopped":
             del missing[f"{name} is not started"]
+
+    # If capacity is short, a running service may stay instead of one for which the reference stops it.
+    left_alone = sum(count for cost, count in kept.items() if f"stop {cost.split()[0]}" in spared)
+    if "placement-strategy" in ours.cluster.architecture.options and left_alone >= missing.total():
+        missing.clear()
 
     # Beside a blocked resource, each scheduler may have to break another colocation.
     is_trade = all(" is apart from " in cost for cost in dangers) and compare(ours, reference)[0] == "mixed"
