@@ -98,6 +98,11 @@ fn faults_during_a_fencing_do_no_harm() {
 
 /// In these, a node learns of its own fencing while the news of its rejoin is still queued.
 #[test]
+fn a_start_that_arrives_after_a_false_fencing_is_recovered() {
+    cluster_sim::run_cluster(cluster_sim::REMOTE_SEEDS + 426, None).unwrap();
+}
+
+#[test]
 fn a_node_that_was_reported_as_fenced_stops_although_it_has_just_rejoined() {
     for seed in [741, cluster_sim::STATEFUL_SEEDS + 189] {
         cluster_sim::run_cluster(seed, None).unwrap();

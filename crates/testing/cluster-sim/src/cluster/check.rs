@@ -195,6 +195,11 @@ impl Cluster {
         if !self.resources.contains(resource) {
             return;
         }
+        // An earlier request can still reach a remote node that a device has falsely reported as off.
+        if self.has_fencing && self.remotes.nodes.contains_key(&id) && self.checks.unseen.contains(&id) {
+            return;
+        }
+
         let is_seen = |host: &super::Host| !self.checks.unseen.contains(&host.id);
         let runs = |host: &&super::Host| host.id != id && host.active.contains(resource) && is_seen(host);
         let most = self.most_instances(resource);
