@@ -41,6 +41,7 @@ MEASURE = """
     for place in /run /dev/shm; do echo $place files $(find $place -xdev | wc -l); done
     echo host zombies $(ps axo stat | grep -c Z)"""
 WAITS_FOR_ALL = "corosync-quorumtool -s | grep '^Flags:.*WaitForAll' | grep -v Quorate"
+OWN_FENCING = "We were allegedly just fenced"
 LEFT_BY_COMMANDS = "//nvpair[@name='standby' or @name='maintenance-mode']|//rsc_location[starts-with(@id,'cli-')]"
 
 
@@ -203,6 +204,7 @@ class Judge:
         def check() -> str | None:
             self._withdraw_commands()
             self._start_awaited_node(outcome)
+            self._start_nodes_after_late_fencing(outcome)
             return health.any_defect(cluster)
 
         complaint, waited_s = self._await(check, ["db", *cluster.setup.exclusive_services], STABLE_S, timeout_s)
@@ -252,6 +254,25 @@ class Judge:
             was_killed = any(f" kill {node} " in entry and "corosync" in entry for entry in entries)
             if was_killed and cluster.on(node, "! pgrep -x corosync").ok and cluster.on(peer, WAITS_FOR_ALL).ok:
                 cluster.ledger.note(f"{node} is started by hand, because {peer} waits for it")
+                cluster.start(node)
+
+    def _start_nodes_after_late_fencing(self, outcome: Outcome) -> None:
+        """Starts each upstream node of a mixed cluster that learned of its fencing only after the reboot.
+
+        Such a node also shuts down among upstream nodes, as this run shows:
+        `--upstream --nodes 3 --plan '0 20 strip nodo2 late; 2 0 fence nodo2'`.
+        """
+        cluster = self._cluster
+        if cluster.setup.is_upstream:
+            return
+
+        entries = cluster.ledger.entries(outcome.began)
+        for node in cluster.setup.upstream_nodes:
+            has_rebooted = any(f" {node} is on" in entry for entry in entries)
+            log = read_text(cluster.lab.files(node) / "log/pacemaker/pacemaker.log")
+            _, _, since_start = log.rpartition("Starting Pacemaker")
+            if has_rebooted and OWN_FENCING in since_start and cluster.on(node, "! pgrep -x corosync").ok:
+                cluster.ledger.note(f"{node} is started by hand, because it has shut down after its fencing")
                 cluster.start(node)
 
     def _judge_logs(self, outcome: Outcome) -> None:
