@@ -109,11 +109,11 @@ fn overlaps(faults: &str, seeds: &[String]) -> ExitCode {
     };
     let Ok(faults) = faults.inspect_err(|problem| eprintln!("{problem}")) else { return usage() };
     let run = |seed| {
-        let outcome = cluster_sim::run_overlaps(seed, &faults);
+        let outcome = cluster_sim::run_overlaps(seed, &faults, None);
         outcome.map(drop).map_err(|failure| failure.lines().next().unwrap_or_default().to_string())
     };
     match seeds.iter().map(|word| word.parse()).collect::<Result<Vec<u64>, _>>().as_deref() {
-        Ok([seed]) => show(cluster_sim::run_overlaps(*seed, &faults)),
+        Ok([seed]) => show(cluster_sim::run_overlaps(*seed, &faults, None)),
         Ok([from, to]) if many("clusters with overlapping faults", *from, *to, run) => ExitCode::SUCCESS,
         Ok([_, _]) => ExitCode::FAILURE,
         _ => usage(),
@@ -175,7 +175,7 @@ fn fingerprints(seeds: std::ops::Range<u64>, files: &[String]) -> ExitCode {
         for first in [0, STATEFUL_SEEDS, REMOTE_SEEDS, WATCHDOG_SEEDS] {
             print_fingerprint("cluster", first + seed, cluster);
         }
-        print_fingerprint("overlaps", seed, |seed| cluster_sim::run_overlaps(seed, &Fault::ALL));
+        print_fingerprint("overlaps", seed, |seed| cluster_sim::run_overlaps(seed, &Fault::ALL, None));
         print_fingerprint("incidents", seed, cluster_sim::run_incidents);
     }
 

@@ -10,9 +10,13 @@ const SEEDS: u64 = 50;
 /// The number of runs with overlapping faults, which take longer.
 const OVERLAP_SEEDS: u64 = 40;
 
+fn run_overlaps(seed: u64) -> Result<cluster_sim::ClusterReport, String> {
+    cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL, None)
+}
+
 #[test]
 fn faults_that_overlap_with_slow_actions_do_no_harm() {
-    let reports = run_all(0, OVERLAP_SEEDS, |seed| cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL));
+    let reports = run_all(0, OVERLAP_SEEDS, run_overlaps);
     assert!(reports.iter().any(|report| report.shots > 0), "no node was fenced");
 }
 
@@ -20,7 +24,7 @@ fn faults_that_overlap_with_slow_actions_do_no_harm() {
 #[test]
 fn the_invariants_allow_for_refreshes_and_blocked_shutdowns() {
     for seed in [1014, 2011] {
-        cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
+        run_overlaps(seed).unwrap();
     }
 }
 
@@ -35,7 +39,7 @@ fn the_invariants_allow_for_what_the_dc_cannot_know() {
         1_798_882_534_913,
         1_798_908_449_346,
     ] {
-        cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
+        run_overlaps(seed).unwrap();
     }
 }
 
@@ -43,47 +47,72 @@ fn the_invariants_allow_for_what_the_dc_cannot_know() {
 #[test]
 fn no_post_notification_is_due_for_a_skipped_action() {
     for seed in [1_798_908_449_248, 1_798_908_449_466, 1_798_908_449_551] {
-        cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
+        run_overlaps(seed).unwrap();
     }
+}
+
+/// The DC regains quorum in the middle of a demote, and is elected again 60 ms after it has given up its role.
+#[test]
+fn no_post_notification_is_due_from_a_dc_that_was_briefly_deposed() {
+    run_overlaps(1_798_913_453_147).unwrap();
+}
+
+/// The exceptions of the check must not hide a bug that shows only when a fault aborts a transition.
+#[test]
+fn post_notifications_that_an_abort_skips_are_caught() {
+    let broken = Some(cluster_sim::Broken::AbortsPostNotifications);
+    let mut uncaught = vec!["no post-start", "no post-stop", "no post-promote", "no post-demote"];
+
+    for seed in 0..OVERLAP_SEEDS {
+        let Err(problem) = cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL, broken) else {
+            continue;
+        };
+        let verdict = problem.lines().next().unwrap_or_default();
+        uncaught.retain(|expected| !verdict.contains(expected));
+        if uncaught.is_empty() {
+            return;
+        }
+    }
+    panic!("not caught: {uncaught:?}");
 }
 
 #[test]
 fn a_node_that_shuts_down_cannot_save_a_remote_node_from_fencing() {
-    cluster_sim::run_overlaps(1_798_875_186_861, &cluster_sim::Fault::ALL).unwrap();
+    run_overlaps(1_798_875_186_861).unwrap();
 }
 
 #[test]
 fn a_guest_runs_once_if_the_dc_is_lost_as_the_target_of_its_migration() {
-    cluster_sim::run_overlaps(1_798_880_563_425, &cluster_sim::Fault::ALL).unwrap();
+    run_overlaps(1_798_880_563_425).unwrap();
 }
 
 #[test]
 fn a_guest_runs_once_if_the_target_of_its_migration_restarts_after_the_source_is_lost() {
-    cluster_sim::run_overlaps(1_798_882_534_258, &cluster_sim::Fault::ALL).unwrap();
+    run_overlaps(1_798_882_534_258).unwrap();
 }
 
 #[test]
 fn a_guest_runs_once_if_the_source_of_its_migration_returns_as_the_dc() {
-    cluster_sim::run_overlaps(1_798_910_371_507, &cluster_sim::Fault::ALL).unwrap();
+    run_overlaps(1_798_910_371_507).unwrap();
 }
 
 #[test]
 fn a_guest_runs_once_if_the_source_of_its_migration_is_lost_without_fencing() {
-    cluster_sim::run_overlaps(1_798_882_534_661, &cluster_sim::Fault::ALL).unwrap();
+    run_overlaps(1_798_882_534_661).unwrap();
 }
 
 /// In the first, the transition is aborted after the fencing. In the second, an administrator fences the DC.
 #[test]
 fn a_guest_runs_once_after_the_source_of_its_migration_is_fenced() {
     for seed in [27_853_324, 27_853_337] {
-        cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
+        run_overlaps(seed).unwrap();
     }
 }
 
 #[test]
 fn a_guest_runs_once_after_its_migration_has_completed_without_quorum() {
     for seed in [27_853_814, 27_853_920] {
-        cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL).unwrap();
+        run_overlaps(seed).unwrap();
     }
 }
 
@@ -91,8 +120,7 @@ fn a_guest_runs_once_after_its_migration_has_completed_without_quorum() {
 #[test]
 fn faults_during_a_fencing_do_no_harm() {
     let seeds = [99, 119, 129, 141];
-    let run =
-        |index| cluster_sim::run_overlaps(seeds[usize::try_from(index).unwrap()], &cluster_sim::Fault::ALL);
+    let run = |index| run_overlaps(seeds[usize::try_from(index).unwrap()]);
     assert!(run_all(0, 4, run).iter().any(|report| report.shots > 0), "no node was fenced");
 }
 

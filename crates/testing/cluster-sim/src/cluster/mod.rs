@@ -426,6 +426,8 @@ impl Cluster {
             } else {
                 self.wake_late();
             }
+
+            self.forget_replaced_transitions();
             if let Some(problem) = self.problem.take() {
                 return Err(problem);
             }

@@ -26,6 +26,8 @@ pub enum Broken {
     SkipsPreNotifications,
     /// The scheduler omits post-notifications.
     SkipsPostNotifications,
+    /// The scheduler lets an abort of the transition skip post-notifications.
+    AbortsPostNotifications,
     /// The scheduler ignores ticket constraints.
     IgnoresTickets,
 }
@@ -55,6 +57,7 @@ impl Cluster {
         match self.broken {
             Some(Broken::SkipsPreNotifications) => skip_notifications(graph, "pre"),
             Some(Broken::SkipsPostNotifications) => skip_notifications(graph, "post"),
+            Some(Broken::AbortsPostNotifications) => remove_priorities(graph),
             Some(Broken::StartsAtOnce) if !self.is_calm => start_at_once(graph),
             Some(Broken::ShootsTheWell) if !self.is_calm => {
                 let well: Vec<base::NodeId> = node_ids(self.nodes)
@@ -83,6 +86,13 @@ fn skip_notifications(graph: &mut Document, kind: &str) {
         let Some(set) = graph.parent(action) else { continue };
         graph.remove(action);
         graph.append_with(set, "pseudo_event", &[("id", &id), ("operation", "notified")]);
+    }
+}
+
+/// Only its priority makes a post-notification run after an abort.
+fn remove_priorities(graph: &mut Document) {
+    for synapse in graph.child_elements(graph.root()) {
+        graph.remove_attr(synapse, "priority");
     }
 }
 

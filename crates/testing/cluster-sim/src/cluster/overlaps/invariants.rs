@@ -157,7 +157,6 @@ fn activates(task: &Task) -> bool {
 impl Cluster {
     /// Updates the state of the checks, if they are enabled.
     pub(in crate::cluster) fn judge(&mut self, note: impl FnOnce(&mut Judge)) {
-        self.forget_replaced_transitions();
         self.judge.as_mut().map(note);
     }
 
@@ -277,9 +276,9 @@ impl Cluster {
         self.ring.ring_since.get(&id).filter(|_| !is_dc).map(|since| since.0 / 1_000_000)
     }
 
-    /// When two partitions merge, only the transition of one DC continues. The other node may be elected again after a
-    /// fault, so this also runs at each fault.
-    fn forget_replaced_transitions(&mut self) {
+    /// When two partitions merge, only the transition of one DC continues. A deposed node may be elected again within
+    /// milliseconds, so this runs after every event.
+    pub(in crate::cluster) fn forget_replaced_transitions(&mut self) {
         let Some(mut judge) = self.judge.take() else { return };
         judge.announcements.retain(|_, it| self.deposed_in_ring_of_ms(it.dc).is_none_or(|ms| ms < it.at_ms));
         self.judge = Some(judge);
@@ -301,7 +300,6 @@ impl Cluster {
         // An action completes only what its own transition has announced.
         let dc = self.orderer(operation);
         let transition = transition_of(operation);
-        self.forget_replaced_transitions();
         let Some(judge) = &mut self.judge else { return };
         judge.last.insert((id, resource.clone()), (operation.clone(), now));
         if blocks && operation.interval_ms > 0 && rc != 0 {

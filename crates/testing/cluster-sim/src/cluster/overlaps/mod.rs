@@ -17,7 +17,7 @@ pub use faults::Fault;
 pub(super) use invariants::Judge;
 
 use super::configuration::{Behaviour, Layout, PING_ATTRIBUTE, Resource, name};
-use super::{Cluster, ClusterReport, REST};
+use super::{Broken, Cluster, ClusterReport, REST};
 use crate::random::Random;
 
 const DATABASE: &str = "store";
@@ -33,7 +33,7 @@ const LOOK: Duration = Duration::from_millis(200);
 ///
 /// # Errors
 /// The violation, and the events that preceded it.
-pub fn run_overlaps(seed: u64, faults: &[Fault]) -> Result<ClusterReport, String> {
+pub fn run_overlaps(seed: u64, faults: &[Fault], broken: Option<Broken>) -> Result<ClusterReport, String> {
     let mut random = Random::new(seed);
     let has_remotes = faults.contains(&Fault::Remote) && random.chance(250);
     let faults: Vec<Fault> = faults.iter().copied().filter(|fault| *fault != Fault::Remote).collect();
@@ -45,6 +45,7 @@ pub fn run_overlaps(seed: u64, faults: &[Fault]) -> Result<ClusterReport, String
     let mut cluster = Cluster::new(random, &layout, 0)?;
     cluster.agents.fencing_takes = fencing_takes;
     cluster.judge = Some(Judge::default());
+    cluster.broken = broken;
     match cluster.play_rounds(&rounds) {
         Ok(settled) => Ok(cluster.report(settled)),
         Err(problem) => {
