@@ -157,6 +157,10 @@ class Cluster:
     def nodes_that_are(self, *states: str) -> list[str]:
         return [node for node, state in self.nodes.items() if state in states]
 
+    def is_leaving(self, node: str) -> bool:
+        """Whether the administrator has asked for the resources on this node to stop."""
+        return (node, "shutdown") in self.attributes or (f"node {node}", "standby") in self.overrides
+
     def has_quorum(self) -> bool:
         size = len(self.architecture.nodes)
         return size == 2 or 2 * len(self.nodes_that_are("online", "booting")) > size

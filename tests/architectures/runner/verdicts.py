@@ -105,6 +105,14 @@ def is_harmful(ours: Run, reference: Run) -> bool:
         if ours.cluster.overrides.get((ours.cluster.architecture.top(name).name, "target-role")) == "Stopped":
             del missing[f"{name} is not started"]
 
+    # A stalled reference has only failed to carry out a requested stop. A stop below a dependent remains a danger.
+    if "a transition stalls" in reference.cluster.interruptions:
+        missing -= Counter(
+            f"{resource} is not started"
+            for resource, role, node in offers(reference.cluster) - offers(ours.cluster)
+            if role == "Started" and reference.cluster.is_leaving(node)
+        )
+
     # If capacity is short, a running service may stay instead of one for which the reference stops it.
     left_alone = sum(count for cost, count in kept.items() if f"stop {cost.split()[0]}" in spared)
     if "placement-strategy" in ours.cluster.architecture.options and left_alone >= missing.total():
