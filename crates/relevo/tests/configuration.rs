@@ -29,6 +29,23 @@ impl Cluster {
         let first = self.configuration("nodo1");
         self.names().iter().all(|node| self.configuration(node) == first)
     }
+
+    /// The status section and the number of its updates.
+    fn status_section(&self, node: &str) -> String {
+        self.ok(node, "cibadmin -Q | grep -o 'num_updates=[^ ]*' && cibadmin -Q -o status")
+    }
+
+    fn count_in_log(&self, node: &str, words: &str) -> usize {
+        self.ok(node, "cut -c 1-300 /var/log/pacemaker/pacemaker.log").matches(words).count()
+    }
+
+    /// Waits until upstream Pacemaker on nodo2 sends its digest, which the DC requests a few seconds after a change.
+    fn wait_for_digest(&self) {
+        const REPORT: &str = "Reporting our current digest";
+        let reports = self.count_in_log("nodo2", REPORT);
+        self.ok("nodo1", &format!("crm_attribute --name reports --update {reports}"));
+        self.until("nodo2 reports its digest", |c| c.count_in_log("nodo2", REPORT) > reports);
+    }
 }
 
 #[test]
@@ -117,6 +134,7 @@ fn the_higher_version_wins_and_the_changes_of_the_other_are_saved() {
 /// One node runs Debian's Pacemaker on the files that Relevo left there.
 #[test]
 fn upstream_pacemaker_gets_every_change() {
+    const MISMATCH: &str = "differs from the CIB on";
     if !test_support::has_upstream(&[UPSTREAM_PACEMAKERD]) {
         return;
     }
@@ -137,6 +155,15 @@ fn upstream_pacemaker_gets_every_change() {
     assert_eq!(owners, "");
     c.ok("nodo2", &format!("(setsid {UPSTREAM_PACEMAKERD} -f > /run/pacemakerd.out 2>&1 &)"));
     c.all_online();
+
+    // A joining upstream node overwrites its first node attribute with the DC's copy. The attribute is written again, but at
+    // another position, so the first comparison may find a difference and correct it.
+    c.wait_for_digest();
+    c.until("the join has left no difference", |c| {
+        c.are_equal() && c.status_section("nodo1") == c.status_section("nodo2")
+    });
+    let mismatches = c.count_in_log("nodo1", MISMATCH);
+
     for n in 0..10 {
         c.ok("nodo1", &format!("crm_attribute --name ours-{n} --update 1"));
         c.ok("nodo1", &format!("pcs resource create D{n} ocf:heartbeat:Dummy"));
@@ -150,12 +177,18 @@ fn upstream_pacemaker_gets_every_change() {
         c.state()
     );
     assert_eq!(c.run("nodo2", "cibadmin -Q -o resources").1.matches("<primitive").count(), 11);
-    assert!(c.run("nodo1", "grep 'differs from the CIB on' /var/log/pacemaker/pacemaker.log").1.is_empty());
+
+    // Messages arrive in order, so the DC has compared the digest once it has the next change from that node.
+    c.wait_for_digest();
+    c.ok("nodo2", "/run/relevo/machine-sbin/crm_attribute --name after-digest --update 1");
+    c.until("the DC has compared the digests", |c| c.count("nodo1", "after-digest") > 0);
+    assert_eq!(c.count_in_log("nodo1", MISMATCH), mismatches, "{}", c.state());
 
     // A change made on only one node is detected and reverted.
     c.ok("nodo2", "/run/relevo/machine-sbin/cibadmin --local --delete --xpath '//nvpair[@name=\"ours-3\"]'");
     assert_eq!(c.count("nodo2", "name=\"ours"), 9);
     c.until("the copies are equal again", |c| c.are_equal());
+    assert!(c.count_in_log("nodo1", MISMATCH) > mismatches, "{}", c.state());
 
     c.ok("nodo2", "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done");
     c.ok("nodo2", "systemctl start pacemaker");
