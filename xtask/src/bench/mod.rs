@@ -59,7 +59,7 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         println!("{text}");
         keep("page", &text)?;
     }
-    if matches!(wanted, "vip" | "vip-instances" | "all") {
+    if matches!(wanted, "vip-instances" | "all") {
         eprintln!(
             "\n▸ bench vip-instances: one and fifty instances of keepalived.conf (about eight minutes)"
         );

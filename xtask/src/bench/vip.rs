@@ -70,6 +70,9 @@ const FAULTS: [(&str, Fault); 4] = [
 /// These are measured on a second pair, which has a notify script.
 const WITH_SCRIPT: [&str; 2] =
     ["power cut, with a notify script", "a node boots alone, from the start of the services"];
+/// `relevo vip add` adds a script after the address, which ends the short timeouts. For the next 3 s, Relevo gives a lost
+/// node the default timeouts.
+const AFTER_SETUP: Duration = Duration::from_secs(4);
 const ROUNDS: u32 = 5;
 /// Each round waits this much longer before its faults, which spreads them evenly over timers of 1 s, 100 ms and 50 ms.
 pub(super) const PHASE_STEP: Duration = Duration::from_millis(220);
@@ -152,7 +155,7 @@ fn with_script(program: &Path, product: Product) -> Result<[Vec<f64>; 2], String
     for round in 0..ROUNDS {
         let cluster = set_up(program, product, Some("/bin/true"))?;
         restore(&cluster, product)?;
-        std::thread::sleep(PHASE_STEP * round);
+        std::thread::sleep(AFTER_SETUP + PHASE_STEP * round);
         power_cuts.push(outage_ms(&cluster, product, Fault::Power)?);
         boots.push(lone_boot_ms(&cluster, product)?);
     }
