@@ -12,12 +12,14 @@ from typing import Any
 
 from .host import BedError
 from .network import ADDRESSES, PREFIX_LENGTH
+from .timeouts import UNIT_START_S
 
 MEMORY_MIB = 1024
 MONITOR_TIMEOUT_S = 30
-# Apart from the console and the interface name, these options only shorten an emulated boot.
+# Apart from the console, the interface name and the timeout, these options only shorten an emulated boot.
 KERNEL_OPTIONS = (
     "console=ttyS0 loglevel=5 systemd.show_status=no net.ifnames=0 panic=1 "
+    f"systemd.default_timeout_start_sec={UNIT_START_S} "
     "mitigations=off cryptomgr.notests no_timer_check nokaslr norandmaps"
 )
 
