@@ -184,11 +184,13 @@ fn upstream_pacemaker_gets_every_change() {
     c.until("the DC has compared the digests", |c| c.count("nodo1", "after-digest") > 0);
     assert_eq!(c.count_in_log("nodo1", MISMATCH), mismatches, "{}", c.state());
 
-    // A change made on only one node is detected and reverted.
-    c.ok("nodo2", "/run/relevo/machine-sbin/cibadmin --local --delete --xpath '//nvpair[@name=\"ours-3\"]'");
-    assert_eq!(c.count("nodo2", "name=\"ours"), 9);
+    // A change made on only one node is detected and reverted. Upstream forwards it to all nodes if it has only `--local`.
+    let delete = "--node nodo2.example.com --delete --xpath '//nvpair[@name=\"ours-3\"]'";
+    c.ok("nodo2", &format!("/run/relevo/machine-sbin/cibadmin {delete}"));
+    c.wait_for_digest();
+    c.until("the DC reports the difference", |c| c.count_in_log("nodo1", MISMATCH) > mismatches);
     c.until("the copies are equal again", |c| c.are_equal());
-    assert!(c.count_in_log("nodo1", MISMATCH) > mismatches, "{}", c.state());
+    assert_eq!(c.count("nodo2", "name=\"ours"), 10);
 
     c.ok("nodo2", "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done");
     c.ok("nodo2", "systemctl start pacemaker");
