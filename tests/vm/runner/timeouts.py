@@ -19,7 +19,7 @@ DEVICE_SYNC_TIMEOUT_S = 12 * SCALE
 # A node that is still up after this time is feeding its watchdog: sbd itself takes some seconds to miss a daemon.
 QUIET_S = WATCHDOG_S + 10 * SCALE
 
-# systemd's default. Upstream's pcsd needs several times as long under emulation.
+# systemd's default, which upstream's pcsd can exceed under emulation.
 UNIT_START_S = 90 * SCALE
 
 # The timeout of every operation of an agent that is a long script.
