@@ -10,6 +10,7 @@ use sys::rtnl::Change;
 
 use super::cluster::Observer;
 use crate::healthcheck::network::{Announcer, Interfaces};
+use crate::healthcheck::tracker::IDLE_PAUSE;
 use crate::ipaddr2::{YIELDING_TIME, rivals};
 
 /// An address is a stray copy if the cluster has not recorded its start after this time.
@@ -17,6 +18,32 @@ const RECORDING_TIME: Duration = Duration::from_secs(3);
 const PROBE_INTERVAL: Duration = Duration::from_secs(10);
 /// The time after which the result of a probe is collected, and after which a changed result is probed again.
 const PROBE_TIME: Duration = Duration::from_millis(500);
+/// A longer gap between two rounds shows that this node has stalled, and another one may have taken its addresses.
+const STALL: Duration = IDLE_PAUSE.saturating_add(Duration::from_millis(500));
+/// The time that the cluster gets after a stall to decide which node keeps the addresses. That node announces them itself.
+const QUIET_TIME: Duration = Duration::from_secs(5);
+
+/// Suspends the announcements of a node that has stalled, because they would draw the clients back from the new holder.
+struct Quiet {
+    last_round: Instant,
+    until: Instant,
+}
+
+impl Quiet {
+    fn new(now: Instant) -> Quiet {
+        Quiet { last_round: now, until: now }
+    }
+
+    /// Call in each round. Returns the end of the suspension, while there is one.
+    fn end(&mut self, now: Instant) -> Option<Instant> {
+        if now.duration_since(self.last_round) > STALL {
+            self.until = now + QUIET_TIME;
+        }
+        self.last_round = now;
+
+        if now < self.until { Some(self.until) } else { None }
+    }
+}
 
 /// The hardware address of the other holder of each address.
 type Rivals = BTreeMap<IpAddr, String>;
@@ -40,6 +67,7 @@ pub(super) struct Holdings {
     /// The addresses that were removed since the last round, even if they have returned.
     removed: Vec<IpAddr>,
     announcer: Announcer,
+    quiet: Quiet,
     /// What two probes in a row have found, since a single answer may be lost, or come from a move.
     rivals: Rivals,
     last_probe: Rivals,
@@ -55,6 +83,7 @@ impl Holdings {
             added: BTreeMap::new(),
             removed: Vec::new(),
             announcer: Announcer::default(),
+            quiet: Quiet::new(Instant::now()),
             rivals: Rivals::new(),
             last_probe: Rivals::new(),
             probe: None,
@@ -144,6 +173,10 @@ impl Holdings {
 
     /// Returns when to call again.
     pub fn announce(&mut self, interfaces: &Interfaces) -> Option<Instant> {
+        if let Some(end) = self.quiet.end(Instant::now()) {
+            return Some(end);
+        }
+
         let addresses = self.addresses(&[Holding::Confirmed, Holding::Unrelated]);
         self.added.retain(|_, at| at.elapsed() < YIELDING_TIME);
         self.announcer.announce(interfaces, &addresses, &Vec::from_iter(self.added.keys().copied()))
@@ -186,5 +219,23 @@ impl Holdings {
             self.announcer = Announcer::default();
             self.rivals = found;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn announcements_pause_only_after_a_stall() {
+        let start = Instant::now();
+        let at = |ms| start + Duration::from_millis(ms);
+        let mut quiet = Quiet::new(start);
+
+        assert_eq!(quiet.end(at(2_100)), None, "an idle watcher");
+        assert_eq!(quiet.end(at(4_900)), Some(at(9_900)));
+        assert_eq!(quiet.end(at(6_900)), Some(at(9_900)));
+        assert_eq!(quiet.end(at(8_900)), Some(at(9_900)));
+        assert_eq!(quiet.end(at(9_900)), None);
     }
 }
