@@ -6,6 +6,8 @@ use std::collections::VecDeque;
 const PERIODS: usize = 12;
 const LOSSY_PERIODS_MIN: usize = 5;
 const PERCENT_MIN: u64 = 5;
+/// A period in which this many heartbeats were all answered shows that the loss before it was an interruption.
+const CLEAN_HEARTBEATS_MIN: u64 = 20;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Heartbeats {
@@ -34,9 +36,15 @@ impl PacketLoss {
         self.samples.drain(..self.samples.len().saturating_sub(PERIODS));
         self.samples.push_back(now);
 
-        let periods = self.samples.iter().zip(self.samples.iter().skip(1));
-        let lossy: Vec<_> =
-            periods.filter(|(start, end)| end.lost_since(**start) > 0).map(|it| *it.0).collect();
+        let mut lossy = Vec::new();
+        for (start, end) in self.samples.iter().zip(self.samples.iter().skip(1)) {
+            if end.lost_since(*start) > 0 {
+                lossy.push(*start);
+            } else if end.sent - start.sent >= CLEAN_HEARTBEATS_MIN {
+                lossy.clear();
+            }
+        }
+
         // An answer that was only on its way during one sample is counted by the next.
         let lost = now.lost_since(*self.samples.front()?);
         let percent = lossy.first().map_or(0, |first| 100 * now.lost_since(*first) / (now.sent - first.sent));
@@ -56,11 +64,15 @@ mod tests {
 
     /// The verdict after periods of ten heartbeats with these numbers of answers.
     fn after(answers: &[u64]) -> Option<u64> {
+        after_periods_of(10, answers)
+    }
+
+    fn after_periods_of(sent: u64, answers: &[u64]) -> Option<u64> {
         let mut loss = PacketLoss::default();
         let mut total = Heartbeats { sent: 0, answered: 0 };
         let mut verdict = loss.sample(total);
         for count in answers {
-            total.sent += 10;
+            total.sent += sent;
             total.answered += count;
             verdict = loss.sample(total);
         }
@@ -73,5 +85,12 @@ mod tests {
         assert_eq!(after(&[10, 0, 0, 10, 10, 10, 10]), None, "one interruption");
         assert_eq!(after(&[9, 11].repeat(10)), None, "late answers");
         assert_eq!(after(&[[7; PERIODS], [10; PERIODS]].concat()), None, "repaired");
+    }
+
+    #[test]
+    fn separate_interruptions_are_no_lasting_loss() {
+        assert_eq!(after_periods_of(40, &[30, 30, 40].repeat(4)), None);
+        assert_eq!(after_periods_of(40, &[30; 5]), Some(25));
+        assert_eq!(after(&[8, 8, 10].repeat(3)), Some(15), "few heartbeats can all be answered by chance");
     }
 }
