@@ -20,7 +20,7 @@ fn wait_for_timeout(c: &Cluster, token_ms: u64, reason: &str) {
 #[test]
 fn the_short_timeouts_end_with_the_first_resource_that_is_not_a_virtual_ip() {
     let Some(c) = cluster_over("timeouts", 2, "") else { return };
-    wait_for_timeout(&c, 500, "virtual-ips-only");
+    wait_for_timeout(&c, 2_500, "virtual-ips-only");
     c.ok("nodo1", "pcs resource create app ocf:pacemaker:Dummy");
     wait_for_timeout(&c, 3_000, "default");
 
@@ -35,18 +35,18 @@ fn the_short_timeouts_end_with_the_first_resource_that_is_not_a_virtual_ip() {
     assert_eq!(c.ring("nodo1"), ring);
 
     c.ok("nodo1", "pcs resource delete app");
-    wait_for_timeout(&c, 500, "virtual-ips-only");
+    wait_for_timeout(&c, 2_500, "virtual-ips-only");
     c.ok("nodo1", "pcs property set stonith-enabled=true");
     wait_for_timeout(&c, 3_000, "default");
     c.ok("nodo1", "pcs cluster config update totem token=500");
     wait_for_timeout(&c, 500, "configured");
 }
 
-/// The kernel's own retry would make the briefest loss of carrier outlast the short token timeout.
+/// The kernel's own retry would make a loss of carrier for 2 s outlast the automatic timeout.
 #[test]
 fn address_resolution_starts_again_when_the_carrier_returns() {
     let Some(c) = cluster_over("carrier", 2, "") else { return };
-    wait_for_timeout(&c, 500, "virtual-ips-only");
+    wait_for_timeout(&c, 2_500, "virtual-ips-only");
     c.ok("nodo2", "echo 600000 >/proc/sys/net/ipv4/neigh/eth0/retrans_time_ms");
     c.lab.cut("nodo2").unwrap();
     c.until("the carrier is lost", |c| c.ok("nodo2", "ip link show eth0").contains("NO-CARRIER"));

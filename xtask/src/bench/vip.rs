@@ -54,11 +54,12 @@ enum Fault {
     Power,
 }
 
+/// Each name ends with the silence after which the standby takes over.
 const PRODUCTS: [(&str, Product); 4] = [
-    ("Relevo", Product::Relevo { options: "" }),
-    ("keepalived", Product::Keepalived { interval_s: "1" }),
-    ("Relevo, `--fast`", Product::Relevo { options: "--fast" }),
-    ("keepalived, 0.1 s interval", Product::Keepalived { interval_s: "0.1" }),
+    ("Relevo (2.8 s)", Product::Relevo { options: "" }),
+    ("keepalived (3.6 s)", Product::Keepalived { interval_s: "1" }),
+    ("Relevo, `--fast` (0.225 s)", Product::Relevo { options: "--fast" }),
+    ("keepalived, 0.1 s interval (0.36 s)", Product::Keepalived { interval_s: "0.1" }),
 ];
 /// The power cut is last, because it is not repaired.
 const FAULTS: [(&str, Fault); 4] = [
@@ -70,9 +71,6 @@ const FAULTS: [(&str, Fault); 4] = [
 /// These are measured on a second pair, which has a notify script.
 const WITH_SCRIPT: [&str; 2] =
     ["power cut, with a notify script", "a node boots alone, from the start of the services"];
-/// `relevo vip add` adds a script after the address, which ends the short timeouts. For the next 3 s, Relevo gives a lost
-/// node the default timeouts.
-const AFTER_SETUP: Duration = Duration::from_secs(4);
 const ROUNDS: u32 = 5;
 /// Each round waits this much longer before its faults, which spreads them evenly over timers of 1 s, 100 ms and 50 ms.
 pub(super) const PHASE_STEP: Duration = Duration::from_millis(220);
@@ -155,7 +153,7 @@ fn with_script(program: &Path, product: Product) -> Result<[Vec<f64>; 2], String
     for round in 0..ROUNDS {
         let cluster = set_up(program, product, Some("/bin/true"))?;
         restore(&cluster, product)?;
-        std::thread::sleep(AFTER_SETUP + PHASE_STEP * round);
+        std::thread::sleep(PHASE_STEP * round);
         power_cuts.push(outage_ms(&cluster, product, Fault::Power)?);
         boots.push(lone_boot_ms(&cluster, product)?);
     }

@@ -60,7 +60,7 @@ const INTERFACE: Opt =
 const PREFER: Opt = Opt::single("prefer", "NODE", "Return to this node whenever it is healthy");
 const ID: Opt = Opt::single("id", "ID", "The id of the resource (default: vip)");
 const FAST: Opt =
-    Opt::flag("fast", "Use the shortest timeouts; a node that stalls for 150 ms counts as failed");
+    Opt::flag("fast", "Use the shortest timeouts; a node that is silent for 225 ms counts as failed");
 const FORCE: Opt =
     Opt::flag("force", "Continue despite a failing check, an address in use, or a refused directive");
 const DRY_RUN: Opt = Opt::flag("dry-run", "Only run the checks and print the commands");

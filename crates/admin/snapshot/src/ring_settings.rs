@@ -11,7 +11,7 @@ const WATCHDOG_MARGIN_S: u64 = 5;
 
 /// The name of a cluster that `relevo vip` has created.
 pub const VIP_CLUSTER: &str = "relevo";
-/// The options of `totem` that such a cluster has while a failover runs commands. VRRP takes over after 2.6 to 3.6 s.
+/// The options of `totem` that release 0.4.0 stored in such a cluster while a failover ran commands.
 pub const VIP_TOKEN: (&str, &str) = ("token", "2500");
 pub const VIP_CONSENSUS: (&str, &str) = ("consensus", "300");
 /// The cluster property with which one of its nodes serves soon after it has booted alone.

@@ -5,12 +5,10 @@
 use admin::property;
 use cib_model::Pairs;
 use cib_model::resource::Resource;
-use cib_model::vip::{self, Part, VirtualIp};
+use cib_model::vip::{self, VirtualIp};
 use corosync_conf::Section;
 use snapshot::hazards::{FAST_TOKEN_MS, may_hold_data};
-use snapshot::ring_settings::{
-    RingSettings, VIP_CLUSTER, VIP_CONSENSUS, VIP_DEADTIME, VIP_TOKEN, vip_timeouts,
-};
+use snapshot::ring_settings::{RingSettings, VIP_CONSENSUS, VIP_DEADTIME, VIP_TOKEN, vip_timeouts};
 use xml::Document;
 
 use super::{Step, pairs};
@@ -18,8 +16,8 @@ use super::{Step, pairs};
 const DEFAULTS: &str = ",";
 /// How long an interface may be down before a fast address moves.
 pub(super) const HOLD_MS: u32 = 150;
-/// After this time a silent node is removed under the short timeouts.
-const SHORT_DETECTION_MS: u64 = 750;
+/// After this time a silent node is removed under the automatic timeout.
+const AUTOMATIC_DETECTION_MS: u64 = 2_800;
 
 /// The properties of a new cluster.
 pub(super) fn new_properties() -> Pairs {
@@ -68,8 +66,19 @@ pub(super) fn is_in_effect(conf: Option<&Section>) -> bool {
 }
 
 pub(super) fn begin(conf: Option<&Section>) -> Option<Step> {
-    (!is_in_effect(conf))
-        .then(|| Step::SetTotem { options: options(&fast_values()), previous: options(&configured(conf)) })
+    if is_in_effect(conf) {
+        return None;
+    }
+
+    let mut wanted = options(&fast_values());
+    let mut previous = options(&configured(conf));
+    // The consensus timeout that release 0.4.0 stored for commands would double the time of a failover.
+    if conf.is_some_and(|conf| vip_timeouts(conf).contains(&VIP_CONSENSUS)) {
+        let (name, value) = VIP_CONSENSUS;
+        wanted.set(name, "");
+        previous.set(name, value);
+    }
+    Some(Step::SetTotem { options: wanted, previous })
 }
 
 /// Restores the timeout when the last fast address ends, unless the administrator has changed it since.
@@ -100,57 +109,23 @@ pub(super) fn conf_after(conf: Option<&Section>, steps: &[Step]) -> Section {
     conf
 }
 
-/// What a false failure verdict would affect.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stake {
-    Addresses,
-    /// The cluster does not shorten its timeouts by itself.
-    Commands,
-    FencingOrData,
-}
-
-impl Stake {
-    /// `deleted` has the ids of the resources that are about to go.
-    pub fn of(cib: &Document, has_fencing: bool, deleted: &[String]) -> Stake {
-        let kept = || Resource::all(cib).filter(|resource| !deleted.iter().any(|id| id == resource.id()));
-        if has_fencing || property::in_effect(cib).is_on("have-watchdog") || kept().any(may_hold_data) {
-            Stake::FencingOrData
-        } else if kept().any(|resource| matches!(Part::of(resource), Some(Part::Hook | Part::Notify))) {
-            Stake::Commands
-        } else {
-            Stake::Addresses
-        }
-    }
+/// Whether a false failure verdict would affect only virtual IPs. `deleted` has the ids of the resources that are about to go.
+pub(super) fn moves_only_addresses(cib: &Document, has_fencing: bool, deleted: &[String]) -> bool {
+    let mut kept = Resource::all(cib).filter(|resource| !deleted.iter().any(|id| id == resource.id()));
+    !has_fencing && !property::in_effect(cib).is_on("have-watchdog") && !kept.any(may_hold_data)
 }
 
 fn has_own_timeouts(conf: &Section) -> bool {
     ["token", "token_coefficient", "consensus"].iter().any(|name| conf.value_in("totem", name).is_some())
 }
 
-/// Gives a cluster of `relevo vip` the timeouts of VRRP while it runs commands, unless it has others.
-pub(super) fn for_commands(conf: &Section, stake: Stake) -> Option<Step> {
-    let unset = |options: &[(&str, &str)]| {
-        Pairs(options.iter().map(|(name, _)| (name.to_string(), String::new())).collect())
-    };
-
-    if stake != Stake::Commands || is_in_effect(Some(conf)) {
-        let present = vip_timeouts(conf);
-        return (!present.is_empty())
-            .then(|| Step::SetTotem { options: unset(&present), previous: pairs(&present) });
-    }
-
-    let wanted = [VIP_TOKEN, VIP_CONSENSUS];
-    (conf.cluster_name() == Some(VIP_CLUSTER) && !has_own_timeouts(conf))
-        .then(|| Step::SetTotem { options: pairs(&wanted), previous: unset(&wanted) })
-}
-
 /// The sentence of a plan that says when a failed node loses its addresses.
-pub(super) fn detection_note(conf: &Section, stake: Stake) -> String {
+pub(super) fn detection_note(conf: &Section, moves_only_addresses: bool) -> String {
     let ring = RingSettings::of(conf);
     let time_ms = if is_in_effect(Some(conf)) && conf.value_in("totem", "consensus").is_none() {
         FAST_TOKEN_MS * 3 / 2
-    } else if stake == Stake::Addresses && !has_own_timeouts(conf) {
-        SHORT_DETECTION_MS
+    } else if moves_only_addresses && !has_own_timeouts(conf) {
+        AUTOMATIC_DETECTION_MS
     } else {
         ring.token_ms + ring.consensus_ms
     };
@@ -164,27 +139,32 @@ pub(super) fn detection_note(conf: &Section, stake: Stake) -> String {
 mod tests {
     use super::*;
 
+    const OF_0_4_0: &str = "cluster_name: relevo\ntoken: 2500\nconsensus: 300";
+
+    fn conf(totem: &str) -> Section {
+        Section::parse(&format!("totem {{\n{totem}\n}}\n")).unwrap()
+    }
+
     #[test]
-    fn the_timeouts_for_commands_come_and_go_with_them_and_override_nothing() {
-        let ours = "cluster_name: relevo\ntoken: 2500\nconsensus: 300";
-        for (totem, stake, expected) in [
-            ("cluster_name: relevo", Stake::Commands, "2.8 s"),
-            ("cluster_name: relevo", Stake::FencingOrData, "6.6 s"),
-            ("cluster_name: other", Stake::Commands, "6.6 s"),
-            ("cluster_name: relevo\ntoken: 5000", Stake::Commands, "11 s"),
-            ("cluster_name: relevo\ntoken: 2500", Stake::Addresses, "5.5 s"),
-            (
-                "cluster_name: relevo\ntoken: 150\ntoken_coefficient: 0\nconsensus: 300",
-                Stake::Commands,
-                "0.225 s",
-            ),
-            (ours, Stake::Addresses, "0.75 s"),
-            (ours, Stake::FencingOrData, "6.6 s"),
+    fn the_plan_states_the_timeout_that_will_apply() {
+        for (totem, moves_only_addresses, expected) in [
+            ("cluster_name: other", true, "2.8 s"),
+            ("cluster_name: relevo", false, "6.6 s"),
+            ("token: 5000", true, "11 s"),
+            ("token: 2500", true, "5.5 s"),
+            (OF_0_4_0, false, "2.8 s"),
         ] {
-            let conf = Section::parse(&format!("totem {{\n{totem}\n}}\n")).unwrap();
-            let after = conf_after(Some(&conf), for_commands(&conf, stake).as_slice());
-            assert!(detection_note(&after, stake).contains(expected), "{totem}: {stake:?}");
-            assert_eq!(for_commands(&after, stake), None);
+            assert!(detection_note(&conf(totem), moves_only_addresses).contains(expected), "{totem}");
+        }
+    }
+
+    #[test]
+    fn fast_replaces_the_timeouts_that_an_earlier_release_stored_for_commands() {
+        for (totem, expected) in [(OF_0_4_0, "0.225 s"), ("cluster_name: relevo\nconsensus: 1000", "1.15 s")]
+        {
+            let before = conf(totem);
+            let after = conf_after(Some(&before), begin(Some(&before)).as_slice());
+            assert!(detection_note(&after, true).contains(expected), "{totem}");
         }
     }
 }

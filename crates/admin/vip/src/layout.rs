@@ -27,13 +27,14 @@ const RETRY: (&str, &str) = ("failure-timeout", "60s");
 const QUICK_RETRY: (&str, &str) = ("failure-timeout", "10s");
 /// Otherwise a part that fails on all nodes would move the address at every retry.
 const NOT_CRITICAL: (&str, &str) = ("critical", "false");
-/// A clone that survives the loss of quorum does not prevent the short token timeout.
+/// A clone that survives the loss of quorum does not prevent the automatic token timeout.
 const WITHOUT_QUORUM: (&str, &str) = ("requires", "nothing");
 const STICKINESS: (&str, &str) = ("resource-stickiness", "800");
 /// Outweighs the stickiness of many addresses, and of what is colocated with them.
 const PREFERENCE: &str = "100000";
 const LEGACY_PREFERENCE: &str = "1000";
-const HOLD_MS: u32 = 500;
+/// How long an interface may be down before the address moves: as long as the automatic token timeout.
+const HOLD_MS: u32 = 2_500;
 /// The agent kills a command at its timeout; the operation gets this much longer, so that the agent can name the cause.
 const HOOK_MARGIN_S: u32 = 10;
 const CHECK_PARAMETERS: &str = "interface configured network announce unit check command user interval_ms timeout_ms fall rise stable_ms";

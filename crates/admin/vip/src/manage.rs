@@ -295,15 +295,6 @@ pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
         env.info(ManageReport::Removed { id: id.into(), addresses });
     }
 
-    if env.store.is_live()
-        && let Some(conf) = conf::read_lossy(env.paths)
-    {
-        let stake = fast::Stake::of(&cib, property::in_effect(&cib).is_on("fencing-enabled"), &request.ids);
-        // A removal shows no plan, so it must not shorten the timeouts.
-        let reset = fast::for_commands(&conf, stake).filter(|_| stake != fast::Stake::Commands);
-        attempt(env, |env| run_all(env, reset.as_slice(), Detail::Commands, &mut Vec::new()));
-    }
-
     if let Some(service) = vip.and_then(|vip| with_unit(&cib, vip.unit()?)) {
         env.info(ManageReport::ServiceKept { id: service.id().into() });
     }

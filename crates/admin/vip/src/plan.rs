@@ -537,14 +537,14 @@ impl Planner {
         steps.extend(postponed.into_iter().map(Step::Edit));
         steps.extend(self.holders.iter().map(|holder| Step::Edit(Edit::Unconstrain(pin_id(holder)))));
 
-        let stake = fast::Stake::of(&self.cib, self.has_fencing, &obsolete);
+        let moves_only_addresses = fast::moves_only_addresses(&self.cib, self.has_fencing, &obsolete);
         if !obsolete.is_empty() {
             steps.push(Step::Delete(obsolete));
         }
         steps.extend(adoption.into_iter().map(Step::Edit));
         steps.extend(self.last);
-        steps.extend(fast::for_commands(&fast::conf_after(self.conf.as_ref(), &steps), stake));
-        self.notes.push(fast::detection_note(&fast::conf_after(self.conf.as_ref(), &steps), stake));
+        let conf = fast::conf_after(self.conf.as_ref(), &steps);
+        self.notes.push(fast::detection_note(&conf, moves_only_addresses));
 
         for id in role_checks {
             self.notes.push(format!(

@@ -83,6 +83,9 @@ impl Departure {
     }
 }
 
+/// Relevo's mark for [`CpgAddress::had_automatic_timeout`], in the padding after the process id.
+const AUTOMATIC_TIMEOUT_MARK: u32 = 0x5245_4c03;
+
 /// A process in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CpgAddress {
@@ -91,6 +94,8 @@ pub struct CpgAddress {
     pub reason: Reason,
     /// Details for [`Reason::NodeDown`].
     pub departure: Departure,
+    /// The node was removed under Relevo's automatic timeout, which is shorter than Corosync's default.
+    pub had_automatic_timeout: bool,
 }
 
 /// An event in a joined group.
@@ -131,6 +136,8 @@ pub struct Losses {
     pub hosts_up: Vec<NodeId>,
     /// They have left because this node stalled.
     pub after_pause: bool,
+    /// See [`CpgAddress::had_automatic_timeout`].
+    pub had_automatic_timeout: bool,
 }
 
 impl Losses {
@@ -140,6 +147,7 @@ impl Losses {
             dead: left.iter().filter(|gone| gone.reason == Reason::NodeDown).map(|gone| gone.node).collect(),
             hosts_up: are(Departure::HostUp).map(|gone| gone.node).collect(),
             after_pause: are(Departure::OwnPause).next().is_some(),
+            had_automatic_timeout: left.iter().any(|gone| gone.had_automatic_timeout),
         }
     }
 }
@@ -331,6 +339,7 @@ fn addresses(reader: Reader<'_>, at: usize, count: u32) -> Result<Vec<CpgAddress
                 pid: reader.u32(at + 8)?,
                 reason: Reason::from_raw(reader.u32(at + 16)?),
                 departure: Departure::from_raw(reader.u32(at + 20)?),
+                had_automatic_timeout: reader.u32(at + 12)? == AUTOMATIC_TIMEOUT_MARK,
             })
         })
         .collect()

@@ -7,9 +7,9 @@ use crate::{Cmap, Error, Map};
 pub enum TimeoutReason {
     /// corosync.conf sets a timeout.
     Configured,
-    /// The short timeouts: fencing is disabled and only virtual IPs can move.
+    /// The automatic timeout: fencing is disabled and only virtual IPs can move.
     VirtualIpsOnly,
-    /// Corosync's default, because the short timeouts are not requested on every member.
+    /// Corosync's default, because the automatic timeout is not requested on every member.
     Default,
     /// Corosync's default, because a program other than Pacemaker uses process groups.
     OtherClients,

@@ -31,6 +31,8 @@ const HOSTS_UP_MARK: u32 = 0x5245_4c56;
 /// Extra information for Relevo clients, stored in the unused bytes after the reason why a node left.
 const HINT_HOST_UP: u32 = 0x5245_4c01;
 const HINT_OWN_PAUSE: u32 = 0x5245_4c02;
+/// Stored in the unused bytes after the process id, because it can accompany either of those.
+const HINT_AUTOMATIC_TIMEOUT: u32 = 0x5245_4c03;
 
 const REASON_JOIN: u32 = 1;
 const REASON_LEAVE: u32 = 2;
@@ -133,6 +135,7 @@ pub(crate) struct Cpg {
     hosts_up: BTreeSet<NodeId>,
     /// The other nodes left because they continued without this one.
     after_pause: bool,
+    had_automatic_timeout: bool,
     ring: RingId,
     /// `None` outside synchronisation.
     census: Option<Census>,
@@ -174,6 +177,7 @@ impl Cpg {
     pub(crate) fn note_departures(&mut self, configuration: &Configuration) {
         self.hosts_up.extend(&configuration.hosts_up);
         self.after_pause |= configuration.after_pause;
+        self.had_automatic_timeout |= configuration.had_automatic_timeout;
     }
 
     /// Begins the synchronisation of a ring. The nodes in `stayed` have been with this one since the last completed one.
@@ -278,6 +282,7 @@ impl Cpg {
         self.old_members = self.members.iter().copied().collect();
         self.hosts_up.clear();
         self.after_pause = false;
+        self.had_automatic_timeout = false;
         self.update_agreement();
         for client in self.sessions.keys() {
             ctx.event(*client, self.totem_event());
@@ -427,6 +432,9 @@ impl Cpg {
             event = event.node(at, process.node).u32(at + 8, process.pid).u32(at + 16, reason);
             if reason == REASON_NODE_DOWN {
                 event = event.u32(at + 20, self.hint(process.node));
+                if self.had_automatic_timeout {
+                    event = event.u32(at + 12, HINT_AUTOMATIC_TIMEOUT);
+                }
             }
         }
         put_name(event, 24, group).done()

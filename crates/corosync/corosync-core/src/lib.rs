@@ -29,6 +29,7 @@ pub use output::{Client, Counters, Message, Output, Service};
 pub use reload::RELOAD_WARNING;
 pub use short_timeouts::{Agreement, FAST_TIMEOUTS_GROUP, SHORT_TIMEOUTS_GROUP};
 use sync::{Step, Sync};
+pub use totem::AUTOMATIC_TOKEN_MS;
 use totem::{Configuration, Delivery, Event, Instant, Level, RingId};
 pub use wire::CsError;
 use wire::{Msg, RESPONSE_HEADER, View};

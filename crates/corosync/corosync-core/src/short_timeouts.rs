@@ -1,6 +1,6 @@
-//! Agreement on the short timeouts.
+//! Agreement on the short timeouts: the automatic one, and that of `relevo vip add --fast`.
 //!
-//! The Pacemaker daemon of a node joins [`SHORT_TIMEOUTS_GROUP`] while a false failure verdict can do no damage in its
+//! The Pacemaker daemon of a node joins [`SHORT_TIMEOUTS_GROUP`] while a false failure verdict can move only virtual IPs in its
 //! cluster. The short timeouts apply while every member of the ring has a process in that group, and nothing but Pacemaker
 //! uses process groups: DLM, sbd or pmxcfs would act on a false verdict themselves. Group membership changes in total
 //! order and ends with the process, so all nodes reach the same answer and a crash withdraws the agreement.
@@ -11,9 +11,12 @@ use base::NodeId;
 use totem::Shortcuts;
 
 /// Name of the process group, with the final NUL that Pacemaker's group names have.
-pub const SHORT_TIMEOUTS_GROUP: &[u8] = b"relevo-short-timeouts\0";
+///
+/// Releases up to 0.4.0 have an automatic timeout of 0.75 s, and use both names without the suffix. Both sides of a partition
+/// must decide at the same time, so a ring with such a member reaches no agreement.
+pub const SHORT_TIMEOUTS_GROUP: &[u8] = b"relevo-short-timeouts-2\0";
 /// The group that a node joins instead if fencing is disabled, but more than the addresses of `relevo vip` can move.
-pub const FAST_TIMEOUTS_GROUP: &[u8] = b"relevo-fast-timeouts\0";
+pub const FAST_TIMEOUTS_GROUP: &[u8] = b"relevo-fast-timeouts-2\0";
 
 const PACEMAKER_GROUPS: [&[u8]; 5] = [b"cib\0", b"crmd\0", b"attrd\0", b"stonith-ng\0", b"pacemakerd\0"];
 
@@ -78,5 +81,6 @@ mod tests {
         assert_eq!(of(&[one, (NodeId(2), b"crmd\0")]), Agreement::NotRequested);
         assert_eq!(of(&[one, two, (NodeId(2), b"crmd\0")]), Agreement::Agreed);
         assert_eq!(of(&[one, two, (NodeId(2), b"dlm:controld\0")]), Agreement::OtherClients);
+        assert_eq!(of(&[one, (NodeId(2), b"relevo-short-timeouts\0")]), Agreement::NotRequested);
     }
 }

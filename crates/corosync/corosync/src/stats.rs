@@ -125,7 +125,7 @@ pub fn collect(node: &Node, counters: Counters, now: Instant) -> BTreeMap<String
     put("relevo.consensus_ms", Value::from(ms(timeouts.consensus)));
     let reason = match (timeouts.source, node.engine.agreement()) {
         (TimeoutSource::Configured, _) => TimeoutReason::Configured,
-        (TimeoutSource::Short, _) => TimeoutReason::VirtualIpsOnly,
+        (TimeoutSource::Automatic, _) => TimeoutReason::VirtualIpsOnly,
         (TimeoutSource::Default, _) if !ring.has_only_relevo_peers() => TimeoutReason::UpstreamMember,
         (TimeoutSource::Default, Agreement::OtherClients) => TimeoutReason::OtherClients,
         (TimeoutSource::Default, _) => TimeoutReason::Default,

@@ -47,9 +47,7 @@ pub enum TransportError {
 pub struct Received {
     /// Packets in the order in which they are to be handled: tokens after everything else.
     pub packets: Vec<Bytes>,
-    /// Nodes whose port is closed. A node that is listed twice is certain to be down.
-    pub unreachable: Vec<NodeId>,
-    /// Those among them for which the host itself reported it (ICMP port unreachable).
+    /// Nodes whose host has reported that Corosync's port is closed (ICMP port unreachable).
     pub hosts_up: Vec<NodeId>,
     /// A node has become reachable.
     pub has_new_path: bool,

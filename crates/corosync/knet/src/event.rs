@@ -48,18 +48,10 @@ pub struct Delivery {
 /// A state change that is reported to the caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
-    LinkUp {
-        host: u16,
-        link: u8,
-    },
-    LinkDown {
-        host: u16,
-        link: u8,
-    },
+    LinkUp { host: u16, link: u8 },
+    LinkDown { host: u16, link: u8 },
     HostReachable(u16),
     HostUnreachable(u16),
-    /// The port is closed at all of the host's addresses: its operating system reports so, and its links are silent.
-    HostRefuses(u16),
 }
 
 /// The error that the operating system reported for a datagram.

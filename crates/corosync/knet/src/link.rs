@@ -306,10 +306,6 @@ impl Link {
         }
     }
 
-    pub(crate) fn is_refused(&self) -> bool {
-        self.refused_at.is_some()
-    }
-
     /// Handles a ping from the peer. If the link is not up, pings back: immediately if the peer has just appeared, otherwise
     /// once per ping, since the other direction may stay broken for a long time.
     pub(crate) fn handle_ping(&mut self, now: Instant) {

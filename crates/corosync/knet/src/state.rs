@@ -419,15 +419,11 @@ impl Knet {
                 link.relax();
             }
             let wants_ping = link.take_ping(now);
-            let is_refused = link.is_refused();
             let change = link.check(now);
             if wants_ping {
                 self.ping(now, host, number, 1);
             }
             self.apply(now, host, number, change);
-            if is_refused && change == Change::Down && !self.is_reachable(host) {
-                self.events.push_back(Event::HostRefuses(host));
-            }
             self.search_mtu(now, host, number);
         }
     }

@@ -364,7 +364,7 @@ fn a_refusal_followed_by_silence_confirms_a_closed_port() {
         }
     }
     world.run(MS * 40);
-    assert!(world.events[&1].contains(&Event::HostRefuses(2)));
+    assert!(world.events[&1].contains(&Event::HostUnreachable(2)));
 }
 
 #[test]

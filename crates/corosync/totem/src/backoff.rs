@@ -1,9 +1,8 @@
-//! Timeout backoff for hosts that are too busy for short timeouts.
+//! Backoff for hosts that are too busy to form a ring within the confirmation time.
 //!
-//! When many nodes share few processors, or one cannot keep up, short timeouts declare nodes failed that are only slow. A
-//! new ring causes more work than the old one did, so the next ring breaks too, indefinitely. Timeouts among Relevo peers
-//! therefore grow with the time since the ring was last stable. A single node failure is unaffected: the first few seconds
-//! use the normal timeouts.
+//! When many nodes share few processors, the commit token and the answers to joins are late. Each new attempt causes more work
+//! than the last one did, so no ring forms. The confirmation time among Relevo peers therefore grows with the time since the
+//! ring was last stable. A single node failure is unaffected: the first few seconds use the normal time.
 
 use core::time::Duration;
 
@@ -11,7 +10,7 @@ use crate::phase::State;
 use crate::state::Totem;
 use crate::time::Instant;
 
-/// Timeouts are the time since the ring was last stable divided by this, if that exceeds their normal value.
+/// The confirmation time is the time since the ring was last stable divided by this, if that exceeds its normal value.
 const UNREST_SHARE: u32 = 8;
 /// A ring is stable once it has lasted this long, or as long as the preceding instability, up to a limit.
 const CALM_MIN: Duration = Duration::from_secs(5);
@@ -73,23 +72,23 @@ mod tests {
         let mut at = Instant(1_000_000_000);
         let mut ring = Totem::new(Config::new(NodeId(1), timing.clone()), 0, at);
         ring.permit(crate::Shortcuts::Allowed);
-        let usual = timing.shortest_token();
-        assert_eq!(ring.token_timeout(), usual);
+        let usual = timing.short_consensus;
+        assert_eq!(ring.confirmation_time(), usual);
         for _ in 0..20 {
             ring.backoff.note_ring(at);
             at = at.after(Duration::from_secs(1));
             ring.backoff.note_break(at);
         }
         ring.now = at;
-        assert_eq!(ring.token_timeout(), Duration::from_millis(2500));
+        assert_eq!(ring.confirmation_time(), Duration::from_millis(2500));
         ring.now = at.after(Duration::from_secs(1000));
-        assert_eq!(ring.token_timeout(), timing.token, "the reference's is always enough");
+        assert_eq!(ring.confirmation_time(), timing.consensus, "the reference's is always enough");
 
         // A long-lived ring may break once without causing a backoff.
         ring.backoff.note_ring(at);
         at = at.after(Duration::from_secs(21));
         ring.backoff.note_break(at);
         ring.now = at.after(Duration::from_secs(2));
-        assert_eq!(ring.token_timeout(), usual);
+        assert_eq!(ring.confirmation_time(), usual);
     }
 }

@@ -9,18 +9,22 @@ use base::NodeId;
 pub const TIMEOUT_MIN_MS: u32 = 30;
 /// Minimum hold time in ms, derived from the minimum retransmit time.
 const HOLD_MIN_MS: u32 = TIMEOUT_MIN_MS * 8 / 10 - 10;
-/// Token retransmissions within the short token timeout. Twice upstream's number, because a ring that loses every fifth
-/// packet must not break.
-const OWN_RETRANSMITS: u32 = 8;
-/// The short token timeout, in ms: see [`Timing::short_token`]. With [`OWN_CONSENSUS_MS`] a failed node leaves the
-/// membership in 0.75 s.
-pub const OWN_TOKEN_MS: u32 = 500;
-/// Rings with more nodes than this get a longer timeout, because the token can be delayed at each node.
-const OWN_TOKEN_NODES: usize = 8;
+/// The automatic token timeout, in ms: see [`Timing::automatic_token`]. With the confirmation time, a node that is silent for
+/// 2 s stays a member, and one that has failed leaves before VRRP's default timers would expire.
+pub const AUTOMATIC_TOKEN_MS: u32 = 2_500;
+/// Rings with more nodes than this get a longer automatic timeout, because the token can be delayed at each node.
+const AUTOMATIC_TOKEN_NODES: usize = 8;
 /// Extra timeout per additional node, in ms (upstream: 650).
-const OWN_TOKEN_PER_NODE_MS: u32 = 50;
-/// Confirmation time among Relevo peers, in ms: sixteen joins remain unanswered in it.
-pub const OWN_CONSENSUS_MS: u32 = 250;
+const AUTOMATIC_TOKEN_PER_NODE_MS: u32 = 50;
+/// The longest confirmation time among Relevo peers, in ms: sixteen joins remain unanswered in it.
+const CONFIRMATION_MS: u32 = 300;
+/// The token timeout that `relevo vip add --fast` sets, in ms.
+const FAST_TOKEN_MS: u32 = 150;
+/// The default of [`Timing::pace`], in ms.
+const PACE_MS: u32 = 500;
+/// Token retransmissions within that time. Twice upstream's number, because a ring that loses every fifth packet must not
+/// break.
+const OWN_RETRANSMITS: u32 = 8;
 
 /// Default of [`Config::relevo_visit_bytes`]: half of a 64 KB packet. Four times as much carries at most a third more 1 KiB
 /// messages, but doubles the time that each waits behind the others.
@@ -70,21 +74,20 @@ pub struct Timing {
     pub join: Duration,
     pub send_join: Duration,
     pub consensus: Duration,
-    /// The configuration sets `consensus`, so it is never shortened.
-    pub is_consensus_configured: bool,
-    /// Replaces `token` while all members agree that a false failure verdict can do no damage. `None` if the
-    /// configuration sets a timeout.
-    pub short_token: Option<Duration>,
+    /// The configuration has the token timeout of `relevo vip add --fast`, or a shorter one, and does not set `consensus`.
+    pub is_fast: bool,
+    /// Replaces `token` while all members agree that only virtual IPs can move. `None` if the configuration sets a timeout.
+    pub automatic_token: Option<Duration>,
+    /// The time from which the rates of retransmissions and pings are derived: the configured token timeout, or else a much
+    /// shorter time than the default one. These packets declare no node failed, and end an interruption sooner.
+    pub pace: Duration,
     /// Among Relevo peers: how long a node that has been silent for the token timeout is given to answer a join.
     pub short_consensus: Duration,
-    /// Replace `token_retransmit` and `hold` in a ring of Relevo peers only. They never exceed the defaults, because a
-    /// killed Corosync is detected when the token is sent to its closed port.
+    /// Replace `token_retransmit` and `hold` in a ring of Relevo peers only. They never exceed the defaults, so that
+    /// the ring resumes soon after a lost token.
     pub short_retransmit: Duration,
     pub short_hold: Duration,
     pub merge: Duration,
-    /// Time after which a representative that holds the token is asked to release it. Set only with the short default token
-    /// timeout: a representative that is configured differently may legitimately hold it that long.
-    pub nudge: Option<Duration>,
 }
 
 fn ms(value: u32) -> Duration {
@@ -102,19 +105,19 @@ impl Timing {
             && settings.token_coefficient_ms.is_none()
             && settings.consensus_ms.is_none();
         let token_ms = effective_token(settings, nodes);
-        // The retransmission rate follows the shorter timeout, since retransmissions never declare a node failed.
-        let further = u32::try_from(nodes.saturating_sub(OWN_TOKEN_NODES)).unwrap_or(u32::MAX);
-        let own_token_ms = OWN_TOKEN_MS.saturating_add(further.saturating_mul(OWN_TOKEN_PER_NODE_MS));
-        let shortest_token_ms = if own { own_token_ms } else { token_ms };
+        let further = u32::try_from(nodes.saturating_sub(AUTOMATIC_TOKEN_NODES)).unwrap_or(u32::MAX);
+        let extra_ms = further.saturating_mul(AUTOMATIC_TOKEN_PER_NODE_MS);
+        let automatic_ms = AUTOMATIC_TOKEN_MS.saturating_add(extra_ms);
+        let pace_ms = if own { PACE_MS.saturating_add(extra_ms) } else { token_ms };
         let default_const = if own { OWN_RETRANSMITS } else { RETRANSMITS_BEFORE_LOSS };
         let loss_const = settings.token_retransmits_before_loss_const.unwrap_or(default_const);
         // As upstream computes them: token / (n + 0.2) and 0.8 × that − 10.
         let retransmit_ms =
-            settings.token_retransmit_ms.unwrap_or_else(|| retransmit_ms(shortest_token_ms, loss_const));
+            settings.token_retransmit_ms.unwrap_or_else(|| retransmit_ms(pace_ms, loss_const));
         let hold_ms = settings.hold_ms.unwrap_or_else(|| hold_ms(retransmit_ms));
         let is_derived = settings.token_retransmit_ms.is_none() && settings.hold_ms.is_none();
         let (short_retransmit_ms, short_hold_ms) = if is_derived {
-            let shorter = retransmit_ms.min(self::retransmit_ms(OWN_TOKEN_MS, OWN_RETRANSMITS));
+            let shorter = retransmit_ms.min(self::retransmit_ms(PACE_MS, OWN_RETRANSMITS));
             (shorter, self::hold_ms(shorter))
         } else {
             (retransmit_ms, hold_ms)
@@ -129,22 +132,16 @@ impl Timing {
             join: ms(settings.join_ms.unwrap_or(JOIN_MS)),
             send_join: ms(settings.send_join_ms.unwrap_or(0)),
             consensus: ms(consensus_ms),
-            is_consensus_configured: settings.consensus_ms.is_some(),
-            short_token: own.then(|| ms(own_token_ms)),
-            short_consensus: ms((shortest_token_ms / 2).clamp(SHORT_CONSENSUS_MIN_MS, OWN_CONSENSUS_MS)),
+            is_fast: token_ms <= FAST_TOKEN_MS && settings.consensus_ms.is_none(),
+            automatic_token: own.then(|| ms(automatic_ms)),
+            pace: ms(pace_ms),
+            short_consensus: ms((token_ms / 2).clamp(SHORT_CONSENSUS_MIN_MS, CONFIRMATION_MS)),
             short_retransmit: ms(short_retransmit_ms),
             short_hold: ms(short_hold_ms),
             merge: ms(settings.merge_ms.unwrap_or(MERGE_MS)),
-            nudge: own.then(|| ms(shortest_token_ms / 2)),
         };
         timing.check(settings)?;
         Ok(timing)
-    }
-
-    /// The shortest token timeout that can come into force.
-    #[must_use]
-    pub fn shortest_token(&self) -> Duration {
-        self.short_token.unwrap_or(self.token)
     }
 
     /// Derived times may be below the configurable minimum: a token timeout below 126 ms is only for rings of Relevo peers,
@@ -298,22 +295,23 @@ mod tests {
     }
 
     #[test]
-    fn the_default_is_upstreams_and_the_short_timeouts_take_less_than_a_second() {
-        let timing = Timing::derive(&TimingSettings::default(), 5).expect("valid");
-        assert!(timing.shortest_token() + timing.short_consensus <= Duration::from_millis(800));
-        assert_eq!((millis(timing.token), millis(timing.consensus)), (4950, 5940));
-        let many = Timing::derive(&TimingSettings::default(), 32).expect("valid");
-        assert_eq!(
-            (millis(many.shortest_token()), millis(many.short_hold)),
-            (1700, millis(timing.short_hold))
-        );
+    fn the_default_is_upstreams_and_the_automatic_timeout_grows_only_beyond_eight_nodes() {
+        let derive = |nodes| Timing::derive(&TimingSettings::default(), nodes).expect("valid");
+        assert_eq!((millis(derive(5).token), millis(derive(5).consensus)), (4950, 5940));
+
+        for (nodes, token_ms) in [(1, 2_500), (2, 2_500), (3, 2_500), (8, 2_500), (9, 2_550), (32, 3_700)] {
+            let timing = derive(nodes);
+            assert_eq!(timing.automatic_token.map(millis), Some(token_ms), "{nodes} nodes");
+            assert_eq!(millis(timing.short_consensus), 300);
+            assert_eq!(timing.short_hold, derive(2).short_hold);
+        }
     }
 
     #[test]
     fn a_token_of_30_ms_leaves_45_ms_to_notice() {
         let settings = TimingSettings { token_ms: Some(30), ..TimingSettings::default() };
         let timing = Timing::derive(&settings, 2).expect("valid");
-        assert_eq!((millis(timing.shortest_token()), millis(timing.short_consensus)), (30, 15));
+        assert_eq!((millis(timing.token), millis(timing.short_consensus)), (30, 15));
         assert!(timing.token_retransmit * 4 < timing.token && timing.hold < timing.token_retransmit);
         let explicit = TimingSettings { token_retransmit_ms: Some(20), ..settings };
         assert!(Timing::derive(&explicit, 2).is_err());

@@ -1,8 +1,8 @@
 //! Failure detection: which timeouts are in force, and when a silent node is declared failed.
 //!
 //! As in Corosync, a silent node is given the token timeout and then the consensus timeout. Where the members permit
-//! [`Shortcuts`], a short confirmation time replaces the latter, and a closed port counts as a failure at once. Relevo peers
-//! keep sending heartbeats while the token is late, so each node knows when it last heard from every other one.
+//! [`Shortcuts`], a short confirmation time replaces the latter. Relevo peers keep sending heartbeats while the token is
+//! late, so each node knows when it last heard from every other one.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -29,16 +29,13 @@ const LEAD_SHARE: u32 = 4;
 /// The most that this may take from the full timeouts.
 const LEAD_MAX: Duration = Duration::from_millis(125);
 
-/// The token timeout that `relevo vip add --fast` sets.
-const FAST_TOKEN: Duration = Duration::from_millis(150);
-
 /// How far all members permit a node to be declared failed sooner than upstream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shortcuts {
     Forbidden,
     /// Only with the token timeout of `relevo vip add --fast`, or a shorter one.
     IfFast,
-    /// Also if corosync.conf sets no timeout. The short token timeout then applies.
+    /// Also if corosync.conf sets no timeout. The automatic token timeout then applies.
     Allowed,
 }
 
@@ -49,8 +46,8 @@ pub enum TimeoutSource {
     Configured,
     /// Corosync's default.
     Default,
-    /// All members have agreed on the short timeouts.
-    Short,
+    /// All members have agreed on the automatic timeout.
+    Automatic,
 }
 
 /// The timeouts in force.
@@ -90,12 +87,12 @@ impl Totem {
             return;
         }
         let reason = match after.source {
-            TimeoutSource::Short => "fencing is disabled and only virtual IPs can move",
+            TimeoutSource::Automatic => "fencing is disabled and only virtual IPs can move",
             TimeoutSource::Configured | TimeoutSource::Default => "the default",
         };
         self.output
             .note(Level::Notice, format!("Token timeout is now {} ms ({reason})", after.token.as_millis()));
-        if after.source != TimeoutSource::Short {
+        if after.source != TimeoutSource::Automatic {
             self.extend_token_timer();
         }
     }
@@ -103,11 +100,10 @@ impl Totem {
     /// Whether a node may be declared failed before the token and consensus timeouts have passed.
     pub(crate) fn takes_shortcuts(&self) -> bool {
         let timing = &self.config.timing;
-        let is_fast = timing.token <= FAST_TOKEN && !timing.is_consensus_configured;
         let is_permitted = match self.detector.shortcuts {
             Shortcuts::Forbidden => false,
-            Shortcuts::IfFast => is_fast,
-            Shortcuts::Allowed => is_fast || timing.short_token.is_some(),
+            Shortcuts::IfFast => timing.is_fast,
+            Shortcuts::Allowed => timing.is_fast || timing.automatic_token.is_some(),
         };
         is_permitted && self.has_only_relevo_peers()
     }
@@ -126,9 +122,9 @@ impl Totem {
     #[must_use]
     pub fn timeouts(&self) -> Timeouts {
         let timing = &self.config.timing;
-        let source = match timing.short_token {
+        let source = match timing.automatic_token {
             None => TimeoutSource::Configured,
-            Some(_) if self.takes_shortcuts() => TimeoutSource::Short,
+            Some(_) if self.takes_shortcuts() => TimeoutSource::Automatic,
             Some(_) => TimeoutSource::Default,
         };
         let consensus = if self.takes_shortcuts() { self.confirmation_time() } else { timing.consensus };
@@ -138,8 +134,8 @@ impl Totem {
     /// The token timeout in force.
     pub(crate) fn token_timeout(&self) -> Duration {
         let timing = &self.config.timing;
-        match timing.short_token {
-            Some(short) if self.takes_shortcuts() => self.with_backoff(short, timing.token),
+        match timing.automatic_token {
+            Some(automatic) if self.takes_shortcuts() => automatic,
             _ => timing.token,
         }
     }

@@ -47,6 +47,8 @@ pub struct Configuration {
     /// The other nodes left because they continued without this process: it stalled, or received nothing, for longer than
     /// their timeout.
     pub after_pause: bool,
+    /// The automatic timeout was in force, so the nodes of `left` might still be members under Corosync's default.
+    pub had_automatic_timeout: bool,
 }
 
 /// A message in agreed order.

@@ -34,9 +34,7 @@ mod timer;
 mod visit;
 pub mod wire;
 
-pub use config::{
-    Config, OWN_CONSENSUS_MS, OWN_TOKEN_MS, TIMEOUT_MIN_MS, Timing, TimingError, TimingSettings,
-};
+pub use config::{AUTOMATIC_TOKEN_MS, Config, TIMEOUT_MIN_MS, Timing, TimingError, TimingSettings};
 pub use detection::{Shortcuts, TimeoutSource, Timeouts};
 pub use event::{Configuration, Delivery, Destination, Event, Level, Note, SendError, Stats, Transmit};
 pub use pack::{MESSAGE_MAX, split, split_groups};

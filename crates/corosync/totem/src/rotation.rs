@@ -77,23 +77,6 @@ impl Totem {
         self.timers.start(Timer::Retransmit, self.now, self.retransmit_time(false));
         self.await_token();
         self.start_heartbeat_timer();
-        self.schedule_nudge();
-    }
-
-    fn schedule_nudge(&mut self) {
-        if let Some(delay) = self.config.timing.nudge
-            && self.state() == State::Operational
-        {
-            self.timers.start(Timer::Nudge, self.now, delay);
-        }
-    }
-
-    /// A representative with other settings may hold the token for longer than this node would wait.
-    pub(crate) fn nudge(&mut self) {
-        if self.ring.rep != self.me {
-            self.request_token();
-            self.schedule_nudge();
-        }
     }
 
     fn visit(&mut self, token: OrfToken) -> Option<Visit> {

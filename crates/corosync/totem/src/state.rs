@@ -28,8 +28,6 @@ use crate::wire::{self, Header, Packet};
 const LOOPBACK_BATCH: usize = 64;
 /// Maximum number of timers fired per call.
 const TIMER_BATCH: usize = 32;
-/// The timeout of a probe.
-const PROBE_WINDOW: Duration = Duration::from_millis(100);
 
 /// One member of a Totem ring. See the crate's documentation for the order of calls.
 #[derive(Debug)]
@@ -75,8 +73,6 @@ pub struct Totem {
     stale_at: Option<Instant>,
     /// When this process resumed after a stall that was longer than the token timeout.
     woke_at: Option<Instant>,
-    /// The node that has been probed after it was reported unreachable, and when.
-    probe: Option<(NodeId, Instant)>,
 
     pub(crate) output: Output,
     pub(crate) stats: Stats,
@@ -119,7 +115,6 @@ impl Totem {
             backoff: Backoff::new(now),
             detector: Detector::new(now),
             stalls: Stalls::default(),
-            probe: None,
             random,
             config,
         };
@@ -174,9 +169,6 @@ impl Totem {
                 return;
             }
         };
-        if self.probe.is_some_and(|(node, _)| node == header.nodeid) {
-            self.probe = None;
-        }
         if !self.has_known_sender(&packet) {
             self.stats.rx_msg_dropped += 1;
             self.output.note(Level::Debug, "Received packet refers to unknown nodes, ignored.");
@@ -282,46 +274,17 @@ impl Totem {
             Timer::SendJoin => self.send_join(),
             Timer::Consensus => self.round_expired(),
             Timer::Pause => self.restart_pause_timer(),
-            Timer::Nudge => self.nudge(),
-            Timer::Probe => self.probe = None,
             Timer::Heartbeat => self.heartbeat_due(),
             Timer::Assembly => self.conclude_round(),
         }
     }
 
     fn restart_pause_timer(&mut self) {
-        self.timers.start(Timer::Pause, self.now, self.config.timing.shortest_token() / 5);
+        self.timers.start(Timer::Pause, self.now, self.config.timing.pace / 5);
     }
 
-    /// Reports that the port of `node` is closed (ICMP port unreachable). The first report triggers a probe; the second
-    /// changes the membership immediately. A firewall can cause the same reports, so they count only as a shortcut.
-    pub fn peer_unreachable(&mut self, now: Instant, node: NodeId) {
-        self.now = now;
-        let relevant = match self.state() {
-            State::Gather => self.undecided().any(|id| id == node),
-            State::Commit | State::Recovery | State::Operational => self.ring_members().contains(&node),
-        };
-        if !relevant || node == self.me || !self.takes_shortcuts() {
-            return;
-        }
-        match self.probe {
-            Some((suspect, _)) if suspect == node => {
-                self.probe = None;
-                self.timers.stop(Timer::Probe);
-                self.accuse(node);
-            }
-            _ => {
-                self.probe = Some((node, now));
-                self.timers.start(Timer::Probe, now, PROBE_WINDOW);
-                let packet = Packet::MergeDetect(wire::MergeDetect { system_from: self.me, ring: self.ring });
-                let bytes = wire::encode(Header::native(self.me, 0), &packet, &[]);
-                self.output.unicast(node, bytes.into(), false);
-            }
-        }
-    }
-
-    /// Reports that a host's port is closed (ICMP port unreachable): its Corosync has exited, but the host is up. Call this
-    /// before [`Totem::peer_unreachable`], which also covers unreachable hosts.
+    /// Reports that a host's port is closed (ICMP port unreachable): its Corosync has exited, but the host is up. That
+    /// shortens no timeout, because a firewall can cause the same report.
     pub fn host_answers(&mut self, node: NodeId) {
         if self.installed.members.contains(&node) {
             self.departures.refusing.insert(node);
@@ -332,13 +295,6 @@ impl Totem {
     pub fn peer_reachable(&mut self, now: Instant) {
         self.now = now;
         self.call_out();
-    }
-
-    fn accuse(&mut self, node: NodeId) {
-        let text =
-            format!("Node {node} is down: its Corosync port is unreachable; forming new configuration.");
-        self.output.note(Level::Notice, text);
-        self.propose(&Proposal::excluding([node]), "peer unreachable");
     }
 
     /// Queues a message for all members, in total order.

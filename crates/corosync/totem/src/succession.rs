@@ -128,9 +128,10 @@ impl Totem {
     /// The transitional and the regular configuration that lead from the installed ring to `next`.
     fn configurations(&self, next: &Ring, companions: &Nodes) -> [Configuration; 2] {
         let left: Vec<NodeId> = self.installed.members.difference(companions).copied().collect();
+        let is_fast = self.config.timing.is_fast && self.takes_shortcuts();
         let is_host_up = |node: &NodeId| {
-            // A node whose port stayed closed for the full timeouts has had its time to return.
-            let is_in_time = self.takes_shortcuts() || next.members.contains(node);
+            // A node whose port stayed closed for any longer timeout has had its time to return.
+            let is_in_time = is_fast || next.members.contains(node);
             self.departures.announced.contains(node) || (is_in_time && self.departures.has_exited(*node))
         };
         let hosts_up = left.iter().copied().filter(is_host_up).collect();
@@ -151,6 +152,7 @@ impl Totem {
             members: companions.iter().copied().collect(),
             hosts_up,
             after_pause,
+            had_automatic_timeout: self.takes_shortcuts() && !is_fast,
             left,
             ..common.clone()
         };

@@ -27,33 +27,21 @@ pub(crate) enum Timer {
     Consensus,
     /// Detects stalls of the local event loop.
     Pause,
-    /// Ask the representative to release a held token.
-    Nudge,
     /// Form the first ring with the nodes that are present.
     Assembly,
-    /// A probe of a suspect node was not refuted or confirmed.
-    Probe,
     /// The token is late: tell the other members that this node is alive.
     Heartbeat,
 }
 
 impl Timer {
     /// The timers that end with a ring's token.
-    pub(crate) const OF_TOKEN: &[Self] = &[
-        Self::Token,
-        Self::Warning,
-        Self::Retransmit,
-        Self::Hold,
-        Self::Pace,
-        Self::Merge,
-        Self::Nudge,
-        Self::Heartbeat,
-    ];
+    pub(crate) const OF_TOKEN: &[Self] =
+        &[Self::Token, Self::Warning, Self::Retransmit, Self::Hold, Self::Pace, Self::Merge, Self::Heartbeat];
     /// The timers that end when the nodes have agreed.
     pub(crate) const OF_ROUND: &[Self] = &[Self::Join, Self::SendJoin, Self::Consensus, Self::Assembly];
 }
 
-const COUNT: usize = 14;
+const COUNT: usize = 12;
 
 /// One deadline for each timer.
 #[derive(Debug, Default)]
@@ -63,11 +51,9 @@ pub(crate) struct Timers {
 
 const ALL: [Timer; COUNT] = [
     Timer::Pause,
-    Timer::Probe,
     Timer::Hold,
     Timer::Pace,
     Timer::Retransmit,
-    Timer::Nudge,
     Timer::Heartbeat,
     Timer::SendJoin,
     Timer::Assembly,

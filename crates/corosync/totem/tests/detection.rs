@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use base::NodeId;
-use totem::{Shortcuts, State, TimeoutSource, TimingSettings};
+use totem::{Shortcuts, TimeoutSource, TimingSettings};
 
 use crate::net::Net;
 
@@ -96,7 +96,7 @@ fn the_short_timeouts_apply_only_while_they_are_permitted() {
     let mut net = ring(2, 2, TimingSettings::default());
     allow(&mut net, Shortcuts::Allowed);
     wait(&mut net, 100);
-    assert_eq!(net.nodes[&NodeId(1)].timeouts().source, TimeoutSource::Short);
+    assert_eq!(net.nodes[&NodeId(1)].timeouts().source, TimeoutSource::Automatic);
     // The permission is withdrawn while the token is already late.
     net.cut.insert(NodeId(2));
     wait(&mut net, 300);
@@ -105,7 +105,7 @@ fn the_short_timeouts_apply_only_while_they_are_permitted() {
     allow(&mut net, Shortcuts::Allowed);
     wait(&mut net, 100);
     net.cut.insert(NodeId(2));
-    assert!(removed_after(&mut net, NodeId(1), NodeId(2), 800).is_some());
+    assert!(removed_after(&mut net, NodeId(1), NodeId(2), 2_900).is_some());
 }
 
 #[test]
@@ -131,13 +131,24 @@ fn every_member_knows_the_longest_stall_of_each() {
 }
 
 #[test]
-fn a_closed_port_shortens_nothing_without_permission() {
-    let mut net = ring(2, 2, TimingSettings::default());
-    net.cut.insert(NodeId(2));
-    for _ in 0..2 {
-        net.nodes.get_mut(&NodeId(1)).unwrap().peer_unreachable(net.now, NodeId(2));
+fn the_automatic_timeout_survives_two_seconds_and_removes_a_node_after_2_8_s() {
+    for nodes in [2, 3, 8] {
+        for (silent, observer) in [(NodeId(1), NodeId(2)), (NodeId(2), NodeId(1))] {
+            let mut net = ring(nodes, nodes, TimingSettings::default());
+            for node in net.nodes.values_mut() {
+                node.permit(Shortcuts::Allowed);
+            }
+            wait(&mut net, 100);
+
+            let before = net.rings.clone();
+            survives(&mut net, observer, silent, 2_300);
+            assert_eq!(net.rings, before);
+
+            net.cut.insert(silent);
+            let after_ms = removed_after(&mut net, observer, silent, 10_000).unwrap();
+            assert!((2_700..=2_900).contains(&after_ms), "{nodes} nodes: {after_ms} ms");
+        }
     }
-    survives(&mut net, NodeId(1), NodeId(2), PAIR_MS);
 }
 
 #[test]
@@ -152,16 +163,5 @@ fn the_token_timeout_of_a_fast_virtual_ip_skips_the_consensus_timeout_only_with_
         net.cut.insert(NodeId(2));
         let after_ms = removed_after(&mut net, NodeId(1), NodeId(2), 10_000).unwrap();
         assert!(expected_ms.contains(&after_ms), "{shortcuts:?}: {after_ms} ms");
-    }
-}
-
-#[test]
-fn a_closed_port_must_be_reported_twice() {
-    let mut net = ring(3, 3, TimingSettings::default());
-    let observer = net.nodes.get_mut(&NodeId(2)).unwrap();
-    observer.permit(Shortcuts::Allowed);
-    for (node, state) in [(1, State::Operational), (3, State::Operational), (3, State::Gather)] {
-        observer.peer_unreachable(net.now, NodeId(node));
-        assert_eq!(observer.state(), state, "{node}");
     }
 }

@@ -66,8 +66,8 @@ fn worst(seed: u64, blinks: &Blinks) -> (Duration, String) {
 #[test]
 fn a_flapping_node_ejects_no_other_member() {
     for blinks in [
-        Blinks { cut_ms: (600, 200), up_ms: (300, 400), lost_percent: 0 },
-        Blinks { cut_ms: (100, 1200), up_ms: (50, 900), lost_percent: 5 },
+        Blinks { cut_ms: (2600, 300), up_ms: (300, 400), lost_percent: 0 },
+        Blinks { cut_ms: (2100, 1200), up_ms: (50, 900), lost_percent: 5 },
     ] {
         for seed in 0..300 {
             let (longest, story) = worst(seed, &blinks);

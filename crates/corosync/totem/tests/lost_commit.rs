@@ -24,7 +24,7 @@ fn goes_while_others_commit(second: u32, after: Duration) -> Duration {
     let rest: Vec<NodeId> =
         all.into_iter().filter(|id| *id != NodeId(first) && *id != NodeId(second)).collect();
     let is_forming = |net: &Net| rest.iter().any(|id| matches!(net.nodes[id].state(), State::Commit));
-    let limit: Instant = net.now.after(Duration::from_secs(5));
+    let limit: Instant = net.now.after(Duration::from_secs(10));
     while !is_forming(&net) {
         assert!(net.now < limit, "no ring is formed");
         net.run_until(net.now.after(Duration::from_micros(20)));
@@ -44,7 +44,7 @@ fn a_node_that_goes_during_a_commit_gets_the_token_timeout_once() {
     for second in 1..=NODES {
         for after_us in (0..=400).step_by(100) {
             let took = goes_while_others_commit(second, Duration::from_micros(after_us));
-            assert!((500..850).contains(&took.as_millis()), "{second}, {after_us} µs: {took:?}");
+            assert!((2_500..2_900).contains(&took.as_millis()), "{second}, {after_us} µs: {took:?}");
         }
     }
 }

@@ -16,12 +16,14 @@ struct Log {
     /// For the last departure: the nodes whose hosts are still up, and whether a local stall caused it.
     hosts_up: Vec<NodeId>,
     after_pause: bool,
+    had_automatic_timeout: bool,
 }
 
 /// Sender, receiver, bytes.
 type InFlight = (NodeId, NodeId, bytes::Bytes);
 
 struct Net {
+    token_ms: Option<u32>,
     now: Instant,
     nodes: BTreeMap<NodeId, Totem>,
     logs: BTreeMap<NodeId, Log>,
@@ -39,7 +41,12 @@ struct Net {
 
 impl Net {
     fn new(ids: &[NodeId]) -> Self {
+        Self::with_token(ids, None)
+    }
+
+    fn with_token(ids: &[NodeId], token_ms: Option<u32>) -> Self {
         let mut net = Self {
+            token_ms,
             now: Instant(1_000_000_000),
             nodes: BTreeMap::new(),
             logs: BTreeMap::new(),
@@ -64,7 +71,9 @@ impl Net {
 
     /// Starts a node that waits briefly for the `known` nodes before it forms its first ring.
     fn start_with(&mut self, id: NodeId, nodes: usize, known: &[NodeId]) {
-        let timing = Timing::derive(&TimingSettings::default(), nodes).unwrap();
+        let timing =
+            Timing::derive(&TimingSettings { token_ms: self.token_ms, ..TimingSettings::default() }, nodes)
+                .unwrap();
         let stored = self.stored.get(&id).copied().unwrap_or(0);
         let config = Config { known_nodes: known.iter().copied().collect(), ..Config::new(id, timing) };
         let mut node = Totem::new(config, stored, self.now);
@@ -93,6 +102,7 @@ impl Net {
                     if !transitional.left.is_empty() {
                         log.hosts_up = transitional.hosts_up;
                         log.after_pause = transitional.after_pause;
+                        log.had_automatic_timeout = transitional.had_automatic_timeout;
                     }
                 }
             }
@@ -122,14 +132,8 @@ impl Net {
                 self.in_flight.insert(at, (id, target, transmit.bytes.clone()));
             }
         }
-        if !unreachable.is_empty() {
-            for target in unreachable {
-                let now = self.now;
-                let node = self.nodes.get_mut(&id).unwrap();
-                node.host_answers(target);
-                node.peer_unreachable(now, target);
-            }
-            self.drain(id);
+        for target in unreachable {
+            self.nodes.get_mut(&id).unwrap().host_answers(target);
         }
     }
 
@@ -265,13 +269,13 @@ fn lost_packets_are_repeated() {
 }
 
 #[test]
-fn a_silent_node_is_out_within_a_second_and_comes_back() {
+fn a_silent_node_is_out_within_three_seconds_and_comes_back() {
     let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
     for other in [1, 2] {
         net.cut.extend([(NodeId(3), NodeId(other)), (NodeId(other), NodeId(3))]);
     }
-    net.run(Duration::from_millis(800));
+    net.run(Duration::from_millis(2900));
     net.assert_members(&[NodeId(1), NodeId(2)]);
     net.assert_members(&[NodeId(3)]);
     net.cut.clear();
@@ -283,7 +287,7 @@ fn a_silent_node_is_out_within_a_second_and_comes_back() {
 /// link returns just while the others are forming theirs.
 #[test]
 fn stale_packets_do_not_destabilise_the_ring_when_a_link_returns() {
-    for cut_ms in (600..1_400).step_by(10) {
+    for cut_ms in (2_400..3_400).step_by(10) {
         let ids = [1, 2, 3, 4].map(NodeId);
         let mut net = Net::new(&ids);
         net.run(Duration::from_millis(1500));
@@ -301,16 +305,37 @@ fn stale_packets_do_not_destabilise_the_ring_when_a_link_returns() {
     }
 }
 
+/// A firewall that rejects packets while it is reloaded looks like a Corosync that has exited.
 #[test]
-fn a_node_with_a_closed_port_is_removed_at_once() {
-    for dead in [1, 2] {
-        let mut net = Net::new(&[NodeId(1), NodeId(2)]);
+fn a_closed_port_shortens_no_timeout() {
+    let ids = [1, 2].map(NodeId);
+    let mut net = Net::new(&ids);
+    net.run(Duration::from_millis(1500));
+    let before = ids.map(|id| net.logs[&id].configurations);
+
+    net.refusing.insert(NodeId(2));
+    net.run(Duration::from_secs(2));
+    net.refusing.clear();
+    net.run(Duration::from_secs(5));
+    assert_eq!(ids.map(|id| net.logs[&id].configurations), before);
+}
+
+/// Only the timeout of `relevo vip add --fast` is too short for Corosync to be restarted within it.
+#[test]
+fn a_departure_reports_the_timeout_that_was_in_force() {
+    for (token_ms, is_awaited, is_automatic) in
+        [(None, false, true), (Some(150), true, false), (Some(1000), false, false)]
+    {
+        let mut net = Net::with_token(&[NodeId(1), NodeId(2)], token_ms);
         net.run(Duration::from_millis(1500));
-        net.nodes.remove(&NodeId(dead));
-        net.refusing.insert(NodeId(dead));
-        net.run(Duration::from_millis(320));
-        net.assert_members(&[NodeId(3 - dead)]);
-        assert_eq!(net.logs[&NodeId(3 - dead)].hosts_up, [NodeId(dead)]);
+        net.nodes.remove(&NodeId(2));
+        net.refusing.insert(NodeId(2));
+        net.run(Duration::from_millis(3000));
+        net.assert_members(&[NodeId(1)]);
+
+        let log = &net.logs[&NodeId(1)];
+        assert_eq!(log.hosts_up == [NodeId(2)], is_awaited, "{token_ms:?}");
+        assert_eq!(log.had_automatic_timeout, is_automatic, "{token_ms:?}");
     }
 }
 
@@ -355,7 +380,7 @@ fn a_host_without_power_does_not_count_as_up() {
     let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
     net.nodes.remove(&NodeId(2));
-    net.run(Duration::from_millis(1500));
+    net.run(Duration::from_millis(3500));
     net.assert_members(&[NodeId(1), NodeId(3)]);
     assert!(net.logs[&NodeId(1)].hosts_up.is_empty() && net.logs[&NodeId(3)].hosts_up.is_empty());
 }
@@ -468,9 +493,9 @@ fn a_local_stall_declares_no_node_failed() {
     let mut net = Net::new(&[NodeId(1), NodeId(2)]);
     net.run(Duration::from_millis(1500));
     let configurations = net.logs[&NodeId(1)].configurations;
-    // Node 1 stalls for 350 ms; all pending input then arrives at the same instant.
+    // Node 1 stalls for 2 s; all pending input then arrives at the same instant.
     let mut paused = net.nodes.remove(&NodeId(1)).unwrap();
-    net.run(Duration::from_millis(350));
+    net.run(Duration::from_millis(2000));
     assert!(paused.handle_wakeup(net.now).is_some());
     paused.handle_timeout(net.now);
     net.nodes.insert(NodeId(1), paused);
@@ -491,7 +516,7 @@ fn messages_that_some_lack_are_recovered() {
     }
     net.run(Duration::from_millis(4));
     net.nodes.remove(&NodeId(1));
-    net.run(Duration::from_millis(1500));
+    net.run(Duration::from_millis(3500));
     net.assert_members(&[NodeId(2), NodeId(3)]);
     net.assert_same_messages(&[NodeId(2), NodeId(3)], net.logs[&NodeId(2)].messages.len());
     assert_eq!(net.logs[&NodeId(2)].messages.len(), 5);

@@ -16,8 +16,6 @@ use crate::{nodes, status};
 pub const OWNER: &str = "relevo-vip";
 /// The parameter by which the daemon tells the agent that an address is one of `relevo vip`.
 pub const OWNED_PARAMETER: &str = "CRM_meta_relevo_vip";
-/// The parameter by which the daemon tells the agent that the former holder has been silent only briefly.
-pub const DOUBT_PARAMETER: &str = "CRM_meta_relevo_doubt";
 /// The meta attribute of an address with `--fast`: the earlier timeouts, as `TOKEN,TOKEN_COEFFICIENT`.
 pub const FAST: &str = "relevo-vip-fast";
 /// The ids of the constraints that `relevo vip` maintains begin with this.

@@ -1,4 +1,4 @@
-//! Whether the loss of a node, and its return, start and stop nothing but virtual IPs.
+//! Whether the loss of a node, and its return, start and stop nothing but virtual IPs, with their routes and commands.
 //!
 //! That holds for an anonymous clone if the fate of each instance depends only on its own node. The test is conservative: it
 //! evaluates no rule and follows no reference, and whatever it cannot judge counts as affected.
@@ -29,13 +29,10 @@ pub(crate) fn affects_only_virtual_ips(
         if !resource.is(Kind::Bundle)
             && resource
                 .primitives()
-                .all(|one| is_virtual_ip(one.element(), resources) || is_passive_part(one))
+                .all(|one| is_virtual_ip(one.element(), resources) || follows_address(one))
         {
             addresses.extend(resource.subtree().map(Resource::id));
-        } else if resource.is(Kind::Clone)
-            && !resource.is_legacy_master()
-            && resource.primitives().all(|one| Part::by_agent(one) != Some(Part::Notify))
-        {
+        } else if resource.is(Kind::Clone) && !resource.is_legacy_master() {
             clones.push(resource);
         } else {
             return false;
@@ -64,9 +61,8 @@ fn is_virtual_ip(resource: Element<'_>, resources: Element<'_>) -> bool {
     definition.attr("class") == Some("ocf") && agent.is_some_and(|agent| VIRTUAL_IP_AGENTS.contains(&agent))
 }
 
-/// A hook is not among these, because a false verdict would run the user's commands.
-fn is_passive_part(primitive: Resource<'_>) -> bool {
-    matches!(Part::of(primitive), Some(Part::Marker | Part::Route))
+fn follows_address(primitive: Resource<'_>) -> bool {
+    matches!(Part::of(primitive), Some(Part::Marker | Part::Route | Part::Hook))
 }
 
 fn requires_nothing(primitive: Resource<'_>) -> bool {
@@ -154,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_marker_is_harmless_and_a_hook_is_not() {
+    fn the_parts_of_a_virtual_ip_count_as_addresses() {
         let with = |agent: &str, meta: &str| {
             let part =
                 format!("<primitive id='p' class='ocf' {agent}>{}</primitive>", set("meta_attributes", meta));
@@ -162,11 +158,11 @@ mod tests {
         };
         assert!(with("provider='pacemaker' type='Dummy'", "relevo-vip=vip"));
         assert!(!with("provider='pacemaker' type='Dummy'", "priority=0"));
-        assert!(!with("provider='relevo' type='vip-hook'", "relevo-vip=vip"));
+        assert!(with("provider='relevo' type='vip-hook'", "relevo-vip=vip"));
 
         let notify =
             "<clone id='c'><primitive id='n' class='ocf' provider='relevo' type='vip-notify'/></clone>";
-        assert!(!is_harmless(&format!("{VIP}{notify}"), "", true));
+        assert!(is_harmless(&format!("{VIP}{notify}"), "", true));
     }
 
     #[test]

@@ -40,6 +40,9 @@ pub struct Members {
     pub hosts_up: Vec<NodeId>,
     /// They have left because this node stalled.
     pub after_pause: bool,
+    /// They were removed under the automatic timeout, and might still be members under Corosync's default.
+    #[serde(default)]
+    pub had_automatic_timeout: bool,
 }
 
 /// Log severity, with the values of syslog(3).

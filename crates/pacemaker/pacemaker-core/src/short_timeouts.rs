@@ -1,14 +1,14 @@
 //! Whether this node asks Corosync for the short failure-detection timeouts.
 //!
-//! With the short timeouts a node that stalls for a second is declared failed. That is acceptable only while fencing is
-//! disabled and only virtual IPs can move. If the configuration stops being of that kind just after such a verdict,
+//! Under the automatic timeout, a node that stalls for three seconds is declared failed. That is acceptable only while fencing
+//! is disabled and only virtual IPs can move. If the configuration stops being of that kind just after such a verdict,
 //! scheduling waits until the default timeouts have passed too, so that the node can still return unharmed.
 
 use crate::node_loss::affects_only_virtual_ips;
-use crate::output::Output;
+use crate::output::{Members, Output};
 use crate::shared::{Shared, env};
 
-/// Corosync's default `token` and `token_coefficient`. The short timeouts apply only if neither is configured.
+/// Corosync's default `token` and `token_coefficient`. The automatic timeout applies only if neither is configured.
 const DEFAULT_TOKEN_MS: u64 = 3_000;
 const TOKEN_COEFFICIENT_MS: u64 = 650;
 /// A partition with quorum waits this much longer, so that one without quorum stops its resources first.
@@ -20,8 +20,6 @@ pub(crate) struct ShortTimeouts {
     permits_fast: bool,
     /// See [`crate::Input::TwoNode`].
     is_two_node: bool,
-    /// Until this time, a member that has not learned that we disabled the short timeouts may still use them.
-    possible_until_ms: u64,
     /// Until then a node that was declared failed might still be a member under the default timeouts.
     doubtful_until_ms: u64,
     /// Scheduler runs that wait for that, and when they are due.
@@ -30,20 +28,12 @@ pub(crate) struct ShortTimeouts {
 }
 
 impl ShortTimeouts {
-    fn set_wanted(&mut self, now_ms: u64, is_wanted: bool) {
-        if self.is_wanted && !is_wanted {
-            self.possible_until_ms = now_ms + DEFAULT_TOKEN_MS;
-        }
-        self.is_wanted = is_wanted;
-    }
-
-    fn note_loss(&mut self, now_ms: u64, nodes: usize) {
-        if self.is_wanted || now_ms < self.possible_until_ms {
-            let further = u64::try_from(nodes.saturating_sub(2)).unwrap_or(0);
-            let token_ms = DEFAULT_TOKEN_MS + further * TOKEN_COEFFICIENT_MS;
-            let consensus_ms = token_ms * 6 / 5;
-            self.doubtful_until_ms = now_ms + token_ms + consensus_ms;
-        }
+    /// Starts the wait for Corosync's default timeouts.
+    fn note_early_loss(&mut self, now_ms: u64, nodes: usize) {
+        let further = u64::try_from(nodes.saturating_sub(2)).unwrap_or(0);
+        let token_ms = DEFAULT_TOKEN_MS + further * TOKEN_COEFFICIENT_MS;
+        let consensus_ms = token_ms * 6 / 5;
+        self.doubtful_until_ms = now_ms + token_ms + consensus_ms;
     }
 
     /// True if the scheduler run has to wait.
@@ -73,7 +63,7 @@ impl ShortTimeouts {
         let is_quorate_alone = self.is_two_node && shared.identity.nodes.len() == 2;
         let is_harmless = is_node_loss_harmless(&options)
             && affects_only_virtual_ips(&shared.cib, &options, is_quorate_alone);
-        self.set_wanted(shared.now.ms, is_harmless);
+        self.is_wanted = is_harmless;
         self.permits_fast =
             is_harmless || (is_node_loss_harmless(&options) && !cib_model::vip::all(&shared.cib).is_empty());
     }
@@ -84,11 +74,11 @@ impl ShortTimeouts {
     }
 
     /// Nodes have left the ring without a clean shutdown.
-    pub fn note_node_loss(&mut self, shared: &mut Shared) {
-        self.note_loss(shared.now.ms, shared.identity.nodes.len());
-        if self.is_wanted {
-            shared.virtual_ips.note_doubtful_loss(shared.now.ms);
+    pub fn note_node_loss(&mut self, shared: &mut Shared, members: &Members) {
+        if members.had_automatic_timeout {
+            self.note_early_loss(shared.now.ms, shared.identity.nodes.len());
         }
+        shared.controller.tenures().cover_plain_addresses(members.had_automatic_timeout && self.is_wanted);
     }
 
     /// Runs the scheduler, immediately unless a recent failure verdict is still in doubt.
@@ -96,7 +86,7 @@ impl ShortTimeouts {
         // A rule can enable fencing without a change of the configuration.
         self.review_short_timeouts(shared);
         if self.defer(shared.now.ms, id, shared.controller.is_quorate()) {
-            let text = "A node was lost under the short token timeout; waiting for the default timeout before scheduling";
+            let text = "A node was lost under the automatic token timeout; waiting for the default timeout before scheduling";
             return shared.log.notice("pacemaker-controld", text);
         }
         let mut cib = shared.controller.scheduler_input(&env!(shared), id);
@@ -134,27 +124,21 @@ mod tests {
 
     #[test]
     fn a_short_verdict_is_not_acted_on_under_a_configuration_that_it_could_harm() {
-        let mut state = ShortTimeouts::default();
-        state.set_wanted(0, true);
-        state.note_loss(10_000, 2);
+        let mut state = ShortTimeouts { is_wanted: true, ..ShortTimeouts::default() };
+        state.note_early_loss(10_000, 2);
         assert!(!state.defer(10_000, 1, true), "virtual IPs move at once");
-        state.set_wanted(10_100, false);
+        state.is_wanted = false;
         assert!(state.defer(10_100, 2, true));
         assert_eq!(state.poll_timeout(), Some(17_100));
         assert!(!state.defer(17_100, 2, true));
     }
 
     #[test]
-    fn a_verdict_just_after_the_change_is_in_doubt_and_a_later_one_is_not() {
-        let defers_after_loss_at = |ms: u64| {
-            let mut state = ShortTimeouts::default();
-            state.set_wanted(0, true);
-            state.set_wanted(10_000, false);
-            state.note_loss(ms, 3);
-            state.defer(ms, 1, false).then(|| state.poll_timeout().unwrap() - ms)
-        };
-        assert_eq!(defers_after_loss_at(10_750), Some(3_650 + 4_380));
-        assert_eq!(defers_after_loss_at(14_000), None);
+    fn the_wait_grows_with_the_default_timeouts_and_is_shorter_without_quorum() {
+        let mut state = ShortTimeouts::default();
+        state.note_early_loss(10_000, 3);
+        assert!(state.defer(10_000, 1, false));
+        assert_eq!(state.poll_timeout(), Some(10_000 + 3_650 + 4_380));
     }
 
     #[test]

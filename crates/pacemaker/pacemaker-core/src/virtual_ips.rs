@@ -6,28 +6,19 @@ use std::net::IpAddr;
 
 use base::Task;
 use cib_model::resource::Resource;
-use cib_model::vip::{DOUBT_PARAMETER, FAST, OWNED_PARAMETER, OWNER, Part, UNIT_FAILED, UNIT_SUFFIX};
+use cib_model::vip::{OWNED_PARAMETER, OWNER, Part, UNIT_FAILED, UNIT_SUFFIX};
 use executor::Operation;
 use xml::{Document, Element};
 
 use crate::shared::Shared;
 
-/// A start within this time after the loss of a node counts as the takeover from that node.
-const TAKEOVER_MS: u64 = 2_000;
-
 #[derive(Debug, Default)]
 pub(crate) struct VirtualIps {
     /// Which resource holds which address here.
     held: BTreeMap<IpAddr, String>,
-    doubtful_until_ms: u64,
 }
 
 impl VirtualIps {
-    /// A node was lost under the short timeouts, which a reload of its firewall can exceed.
-    pub fn note_doubtful_loss(&mut self, now_ms: u64) {
-        self.doubtful_until_ms = now_ms + TAKEOVER_MS;
-    }
-
     /// Records a result: a successful start or monitor claims the address, and a stop releases it.
     fn note(&mut self, operation: &Operation, rc: i32) {
         let ip = operation.parameters.iter().find(|(name, _)| name == "ip");
@@ -75,12 +66,6 @@ pub(crate) fn mark_owned(shared: &Shared, operation: &mut Operation) {
         || Resource::find(cib, &format!("{id}-link")).and_then(Part::by_agent) == Some(Part::Check);
     if owner.is_some() || is_legacy() {
         operation.parameters.push((OWNED_PARAMETER.into(), "true".into()));
-    }
-
-    let is_doubtful = operation.task == Task::Start && shared.now.ms < shared.virtual_ips.doubtful_until_ms;
-    let leader = owner.and_then(|id| Resource::find(cib, id));
-    if is_doubtful && leader.is_some_and(|leader| leader.meta(FAST).is_none_or(str::is_empty)) {
-        operation.parameters.push((DOUBT_PARAMETER.into(), "true".into()));
     }
 }
 

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::Path;
 
+use corosync_client::{Detection, TimeoutReason};
+use corosync_core::AUTOMATIC_TOKEN_MS;
 use pacemaker_core::Input;
 use sys::background::Lookup;
 use sys::networkd;
@@ -111,19 +113,31 @@ fn down_interfaces(held: &BTreeSet<IpAddr>, links: Vec<Link>, addresses: &[Addre
     down.map(|link| link.name).reduce(|all, name| format!("{all} {name}"))
 }
 
+/// Whether the token timeout in force is at most the automatic one.
+fn has_short_token() -> bool {
+    let Ok(Some(detection)) = Detection::read() else { return false };
+    detection.reason == TimeoutReason::VirtualIpsOnly || detection.token_ms <= AUTOMATIC_TOKEN_MS.into()
+}
+
 impl Daemon {
     pub(crate) fn note_address_changes(&mut self) {
         let now_ms = sys::clock::monotonic_ms();
+        let mut running = BTreeSet::new();
         for change in self.watcher.as_mut().and_then(|watcher| watcher.changes().ok()).unwrap_or_default() {
             if let Change::Link(link) = &change
                 && link.is_running()
-                && self.pacemaker.wants_short_timeouts()
             {
-                // Without carrier the kernel forgets its neighbours, and it repeats a lost ARP request only after a second,
-                // which is longer than the short token timeout. If this fails, that retry remains.
-                let _ = Rtnl::open().and_then(|mut kernel| kernel.forget_unresolved(link.index));
+                running.insert(link.index);
             }
             self.interface_check_ms.get_or_insert(now_ms + SETTLE_MS);
+        }
+
+        if !running.is_empty() && self.pacemaker.permits_fast_timeouts() && has_short_token() {
+            for index in running {
+                // Without carrier the kernel forgets its neighbours, and it repeats a lost ARP request only after a second.
+                // That would turn a loss of carrier for 2 s into a silence of 3 s. If this fails, the retry remains.
+                let _ = Rtnl::open().and_then(|mut kernel| kernel.forget_unresolved(index));
+            }
         }
     }
 

@@ -181,7 +181,7 @@ fn report(event: CpgEvent) -> Option<GroupEvent> {
             Err(error) => GroupEvent::Garbled { node, reason: error.to_string() },
         }),
         CpgEvent::Membership { members, left, .. } => {
-            let Losses { dead, hosts_up, after_pause } = Losses::of(&left);
+            let Losses { dead, hosts_up, after_pause, had_automatic_timeout } = Losses::of(&left);
             // A node may have two processes in a group: see `stand_in.rs`.
             let mut nodes: Vec<NodeId> = Vec::new();
             for member in &members {
@@ -189,7 +189,7 @@ fn report(event: CpgEvent) -> Option<GroupEvent> {
                     nodes.push(member.node);
                 }
             }
-            Some(GroupEvent::Members(Members { nodes, dead, hosts_up, after_pause }))
+            Some(GroupEvent::Members(Members { nodes, dead, hosts_up, after_pause, had_automatic_timeout }))
         }
         CpgEvent::Ring { .. } => None,
     }

@@ -46,7 +46,7 @@ pub fn has_nginx() -> bool {
 }
 
 /// The arguments of `pcs cluster setup` for a test that is not about timeouts. Without real-time priority, a busy machine
-/// can keep Corosync waiting for longer than the short token timeout.
+/// can keep Corosync waiting for longer than the automatic timeout.
 fn tolerant_totem() -> &'static str {
     let real_time = Command::new("chrt").args(["--rr", "1", "true"]).output();
     if real_time.is_ok_and(|output| output.status.success()) { "" } else { "totem token=3000" }

@@ -1,6 +1,7 @@
 //! `relevo vip`: setting up, each kind of check, each fault, and bad input.
 
 mod beside_keepalived;
+mod brief_outages;
 mod hooks;
 mod migration;
 mod network;
@@ -86,8 +87,8 @@ fn one_command_makes_a_pair_that_follows_its_service() {
     c.ok("host", &format!("curl -sf --noproxy '*' http://{IP}/"));
     assert!(c.ok("nodo2", &add).contains("nothing to change"));
 
-    c.until("the short timeout applies", |c| {
-        c.run("nodo1", "relevo failover-time").1.contains("500 ms (shortened")
+    c.until("the automatic timeout applies", |c| {
+        c.run("nodo1", "relevo failover-time").1.contains("2500 ms (shortened")
     });
     c.ok("nodo1", "relevo vip move vip nodo2");
     let processes = || c.everywhere("cat /run/nginx.pid /run/relevo-healthcheck/*");

@@ -80,8 +80,7 @@ impl Node {
         stored_ring_seq: u64,
         now: Instant,
     ) -> Result<Self, String> {
-        let nodes = usize::try_from(options.nodes).unwrap_or(1);
-        let timing = totem::Timing::derive(&options.timing_settings(id), nodes).map_err(|e| e.to_string())?;
+        let timing = options.timing(id).map_err(|e| e.to_string())?;
         let config = corosync_core::Config { nodeid: id, ..corosync_core::Config::default() };
         let corosync = Services::new(config, map_of(id, options), now).map_err(|error| error.to_string())?;
         let mut rules = totem::Config::new(id, timing);

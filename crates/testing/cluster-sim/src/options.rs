@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use base::NodeId;
-use totem::TimingSettings;
+use totem::{Timing, TimingError, TimingSettings};
 
 use crate::node_ids;
 use crate::random::Random;
@@ -33,6 +33,8 @@ pub struct Options {
     pub token_ms: Option<u32>,
     /// The short timeouts are permitted, as if all members had agreed on them.
     pub short_timeouts: bool,
+    /// Those are the automatic timeouts. Otherwise, they are those of [`Options::timing`], which let more faults fit into a run.
+    pub is_automatic: bool,
     pub send_join_ms: Option<u32>,
     pub loss_per_mille: u64,
     pub duplicate_per_mille: u64,
@@ -82,6 +84,7 @@ impl Options {
             quorum,
             token_ms: random.chance(300).then(|| 400 + u32::try_from(random.below(1200)).unwrap_or(0)),
             short_timeouts: random.chance(750),
+            is_automatic: false,
             send_join_ms: random.chance(200).then(|| u32::try_from(random.below(80)).unwrap_or(0)),
             loss_per_mille: if lossy { random.below(loss_max) } else { 0 },
             duplicate_per_mille: if random.chance(400) { random.below(60) } else { 0 },
@@ -108,6 +111,7 @@ impl Options {
             quorum: if nodes == 2 { QuorumKind::TwoNode } else { QuorumKind::Majority },
             token_ms: None,
             short_timeouts: true,
+            is_automatic: false,
             send_join_ms: None,
             loss_per_mille: 200,
             duplicate_per_mille: 0,
@@ -149,7 +153,20 @@ impl Options {
         }
     }
 
-    pub(crate) fn timing_settings(&self, node: NodeId) -> TimingSettings {
+    /// Without a configured token timeout, a node detects failures as with `relevo vip add --fast`, but after 750 ms.
+    pub(crate) fn timing(&self, node: NodeId) -> Result<Timing, TimingError> {
+        let nodes = usize::try_from(self.nodes).unwrap_or(1);
+        let mut timing = Timing::derive(&self.timing_settings(node), nodes)?;
+
+        if self.short_timeouts && !self.is_automatic && timing.automatic_token.is_some() {
+            timing.is_fast = true;
+            timing.automatic_token = Some(timing.pace);
+            timing.short_consensus = Duration::from_millis(250);
+        }
+        Ok(timing)
+    }
+
+    fn timing_settings(&self, node: NodeId) -> TimingSettings {
         // Upstream's default must be configured explicitly for a node that imitates upstream.
         let default = self.strangers.contains(&node).then_some(UPSTREAM_TOKEN_MS);
         TimingSettings {

@@ -159,7 +159,6 @@ impl World {
                 if let Some(node) = self.nodes.get_mut(&node).filter(|_| !self.paused.contains_key(&node)) {
                     node.core.ring.handle_wakeup(now);
                     node.core.ring.host_answers(peer);
-                    node.core.ring.peer_unreachable(now, peer);
                     let id = node.id;
                     return self.settle(id);
                 }

@@ -21,6 +21,10 @@ use sys::signal::{SIGHUP, SIGINT, SIGTERM};
 
 /// Lines of a command's output that the transcript shows.
 const SHOWN_LINES: usize = 48;
+/// Explains the times of the power cuts in the summary.
+const TIMEOUTS: &str = "
+A silent node is removed after 2.8 s while only virtual IPs can move, so that a brief outage moves nothing.
+With fencing the wait is 6.6 s, as upstream. With `relevo vip add --fast` it is 0.225 s.";
 
 /// The options of `relevo lab tour`.
 #[derive(Clone, Copy, Debug, Default)]
@@ -91,6 +95,7 @@ pub(crate) fn run(program: &Path, stack: Stack, options: Options) -> Result<i32>
     let has_failed = !tour.failed.is_empty();
     tour.print_downtimes();
     if !has_failed && stack != Stack::Upstream {
+        sys::outln!("{TIMEOUTS}");
         print_next_steps(&lab, options);
     }
     tour.print_result(start.elapsed());

@@ -12,7 +12,7 @@ const UNNECESSARY: &[(&str, &str)] = &[
     ),
     ("Corosync encrypts its traffic with a generated key", "authentication auth_hmac"),
     (
-        "Corosync's token timeout detects a failed node",
+        "Corosync detects a failed node, by default after 2.8 s; --fast shortens that",
         "advert_int down_timer_adverts vrrp_down_timer_adverts",
     ),
     (

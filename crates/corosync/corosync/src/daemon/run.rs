@@ -137,7 +137,6 @@ impl Daemon {
     /// Handles what the transport has learnt about other nodes.
     fn take_peer_events(&mut self, now: Instant, news: &Received) {
         news.hosts_up.iter().for_each(|node| self.node.ring.host_answers(*node));
-        news.unreachable.iter().for_each(|node| self.node.ring.peer_unreachable(now, *node));
         if news.has_new_path {
             self.node.ring.peer_reachable(now);
         }

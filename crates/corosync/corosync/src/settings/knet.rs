@@ -167,10 +167,10 @@ fn read_link(
     let port = port.filter(|port| *port > 0).unwrap_or(DEFAULT_PORT + u16::from(number));
     let in_ms = |time: Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
     // Frequent pings are harmless, but the timeout is upstream's, because a link whose round trip exceeds it never comes up.
-    let (token_ms, shortest_token_ms) = (in_ms(timing.token), in_ms(timing.shortest_token()));
+    let token_ms = in_ms(timing.token);
     let pong_count = value("knet_pong_count").unwrap_or(PONG_COUNT);
     let nodes = u32::try_from(nodes).unwrap_or(u32::MAX);
-    let derived_ms = shortest_token_ms / pong_count.saturating_mul(2).max(1);
+    let derived_ms = in_ms(timing.pace) / pong_count.saturating_mul(2).max(1);
     let interval_ms =
         value("knet_ping_interval").unwrap_or(derived_ms.max(nodes.saturating_mul(PING_PER_NODE_MS))).max(1);
     let upstream_interval_ms = value("knet_ping_interval").unwrap_or(token_ms / pong_count.saturating_mul(2));

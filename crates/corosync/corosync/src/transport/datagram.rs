@@ -247,8 +247,7 @@ impl Sockets {
         received.packets.append(&mut tokens);
         if received.packets.is_empty() || self.has_errors {
             self.has_errors = false;
-            received.unreachable = self.take_errors();
-            received.hosts_up.clone_from(&received.unreachable);
+            received.hosts_up = self.take_errors();
         }
         received
     }

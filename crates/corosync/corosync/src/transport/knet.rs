@@ -45,7 +45,6 @@ pub(crate) struct Links {
     own: NodeId,
     keys: Option<Keys>,
     send_failures: u32,
-    unreachable: Vec<NodeId>,
     hosts_up: Vec<NodeId>,
     has_new_path: bool,
     notes: Vec<Note>,
@@ -77,7 +76,6 @@ impl Links {
             own: settings.nodeid,
             keys: knet.keys.clone(),
             send_failures: 0,
-            unreachable: Vec::new(),
             hosts_up: Vec::new(),
             has_new_path: false,
             notes: Vec::new(),
@@ -352,15 +350,12 @@ impl Links {
     fn take_peer_events(&mut self) -> Received {
         while let Some(event) = self.core.poll_event() {
             match event {
-                // The core has already confirmed this with a second probe.
-                Event::HostRefuses(host) => self.unreachable.extend([NodeId(host.into()); 2]),
                 Event::HostReachable(_) => self.has_new_path = true,
                 Event::LinkUp { .. } | Event::LinkDown { .. } | Event::HostUnreachable(_) => {}
             }
         }
         Received {
             packets: Vec::new(),
-            unreachable: core::mem::take(&mut self.unreachable),
             hosts_up: core::mem::take(&mut self.hosts_up),
             has_new_path: core::mem::take(&mut self.has_new_path),
         }

@@ -2,7 +2,7 @@
 //! section 3, RFC 4861 section 7.2.6).
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use base::OcfExit;
 use sys::packet::{ETHERTYPE_ARP, ETHERTYPE_IPV6, FrameSocket};
@@ -17,7 +17,7 @@ pub(super) const BROADCAST: [u8; 6] = [0xff; 6];
 const MAC_BYTES: usize = 6;
 /// How long an announcement waits for the answer of an earlier holder.
 const CLAIM_WAIT: Duration = Duration::from_millis(10);
-/// For this long, a new copy is not announced while another host answers for the address.
+/// For this long, the announcement of a new copy is not repeated while another host answers for the address.
 pub(crate) const YIELDING_TIME: Duration = Duration::from_millis(2_500);
 
 /// Sends `count` announcements, one per `interval`. The first is sent immediately and the rest from a background thread, so
@@ -30,26 +30,6 @@ pub(super) fn announce_in_background(link: &Link, ip: IpAddr, count: u32, interv
     // Closing a packet socket blocks for many milliseconds, so the thread does that too. On a host without free
     // processes, the first announcement has to suffice.
     let _ = std::thread::Builder::new().spawn(move || sender.repeat(ip, count - 1, interval, yields));
-}
-
-/// Begins the announcements when no other host claims the address, or after [`YIELDING_TIME`]. A firewall does not filter ARP,
-/// so a holder that was removed during a reload of one keeps its clients' connections.
-pub(super) fn when_unclaimed(link: &Link, config: &Config) {
-    let &Config { ip, count, interval, .. } = config;
-    let Some(sender) = Sender::open(link, ip.is_ipv4()) else { return };
-
-    // Without a thread, the announcements of the network watcher have to suffice.
-    let _ = std::thread::Builder::new().spawn(move || {
-        let began = Instant::now();
-        while began.elapsed() < YIELDING_TIME && !sender.claimed([ip]).is_empty() {
-            std::thread::sleep(Duration::from_millis(DEFAULT_ARP_INTERVAL_MS));
-        }
-
-        if is_here(&sender.link, ip) {
-            sender.send(ip);
-            sender.repeat(ip, count.saturating_sub(1), interval, true);
-        }
-    });
 }
 
 /// Wins back the neighbours after another node has had these addresses too.

@@ -31,8 +31,6 @@ pub(super) struct Config {
     pub ip: IpAddr,
     /// It is an address of `relevo vip`, so a link check watches and announces it.
     pub is_watched: bool,
-    /// The former holder has been silent only briefly, and may still serve its clients.
-    pub is_doubtful: bool,
     pub nic: Option<String>,
     pub prefix: Option<u8>,
     pub label: Option<String>,
@@ -105,7 +103,6 @@ impl Config {
         Ok(Config {
             ip,
             is_watched,
-            is_doubtful: parameters.text(cib_model::vip::DOUBT_PARAMETER).is_some(),
             nic: nic.map(str::to_string),
             prefix: mask.map(|text| prefix(text, ip)).transpose()?,
             label: label.filter(|label| !label.is_empty()).map(str::to_string),

@@ -313,11 +313,7 @@ fn start(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
         wait_until_usable(kernel, config, &place)?;
     }
 
-    if config.is_doubtful {
-        announce::when_unclaimed(link, config);
-    } else {
-        announce_in_background(link, config.ip, config.count, config.interval, config.is_watched);
-    }
+    announce_in_background(link, config.ip, config.count, config.interval, config.is_watched);
     Ok(Outcome::of(OcfExit::OK))
 }
 

@@ -18,8 +18,9 @@ use crate::context::{Context, Env};
 use crate::fencing::has_fencing;
 use crate::message::Route;
 
-/// VRRP's default time to a takeover. After a longer stall, the clients have settled on the other node.
-const LONG_STALL_MS: u64 = 3_600;
+/// After a longer gap between two inputs, the clients have settled on the other node. The gap overstates a stall by up to 2 s,
+/// so a holder that returns just after the takeover keeps its address and its connections.
+const LONG_STALL_MS: u64 = 5_000;
 /// Corosync reports a stall within this time after its end.
 const STALL_REPORT_MS: u64 = 2_000;
 
@@ -56,9 +57,10 @@ impl Tenures {
         }
     }
 
-    /// The short timeouts cause splits that upstream would not have, so plain addresses need the same protection there.
-    pub fn cover_plain_addresses(&mut self, has_short_timeouts: bool) {
-        self.covers_plain_addresses = has_short_timeouts;
+    /// The automatic timeout causes splits that upstream would not have, so plain addresses need the same protection after a
+    /// node was lost under it.
+    pub fn cover_plain_addresses(&mut self, is_covered: bool) {
+        self.covers_plain_addresses = is_covered;
     }
 
     /// Call for each input. The gap between two is an upper bound for the length of a stall.

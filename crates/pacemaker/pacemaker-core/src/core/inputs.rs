@@ -183,11 +183,10 @@ impl Pacemaker {
     fn handle_members(&mut self, now: Now, group: Group, members: &Members) {
         self.begin(now);
         if !members.dead.is_empty() {
-            self.short_timeouts.note_node_loss(&mut self.shared);
+            self.short_timeouts.note_node_loss(&mut self.shared, members);
         }
         match group {
             Group::Controller => {
-                self.shared.controller.tenures().cover_plain_addresses(self.short_timeouts.is_wanted());
                 events::note_members(&mut self.shared, members);
                 if self
                     .shared

@@ -169,6 +169,8 @@ pub(crate) struct Layout {
     pub nodes: u32,
     /// Nodes that are added later.
     pub spare_nodes: u32,
+    /// The ring uses the automatic timeout, in place of the simulator's own.
+    pub has_automatic_timeout: bool,
     pub resources: Vec<Resource>,
     /// Resource groups by name, with their members in start order.
     pub groups: Vec<(String, Vec<String>)>,

@@ -262,6 +262,7 @@ impl Cluster {
         let listed = nodes + layout.spare_nodes;
         let options = Options {
             quorum: if listed == 2 { QuorumKind::TwoNode } else { QuorumKind::Majority },
+            is_automatic: layout.has_automatic_timeout,
             ..Options::for_pacemaker(listed, loss)
         };
         let mut ring = World::new(options, Random::new(random.next()))?;

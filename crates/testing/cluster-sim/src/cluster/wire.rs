@@ -70,9 +70,9 @@ pub(crate) fn read(client: Client, bytes: &[u8]) -> Option<Event> {
     let group = *Group::ALL.get((client.conn % 10) as usize)?;
     match CpgEvent::read(bytes).ok()?? {
         CpgEvent::Membership { members, left, .. } => {
-            let Losses { dead, hosts_up, after_pause } = Losses::of(&left);
+            let Losses { dead, hosts_up, after_pause, had_automatic_timeout } = Losses::of(&left);
             let nodes = members.iter().map(|member| member.node).collect();
-            Some(Event::Members(group, Members { nodes, dead, hosts_up, after_pause }))
+            Some(Event::Members(group, Members { nodes, dead, hosts_up, after_pause, had_automatic_timeout }))
         }
         CpgEvent::Message { data, .. } => {
             Some(Event::Message { group, number: u64::from_ne_bytes(*data.first_chunk()?) })

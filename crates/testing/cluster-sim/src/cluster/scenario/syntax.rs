@@ -11,8 +11,9 @@ use crate::cluster::configuration::{Behaviour, FENCE_AGENTS, Layout, Resource, n
 use crate::node_ids;
 
 /// The keywords of lines that describe the cluster, which must precede all other lines.
-const SETUP: [&str; 21] = [
+const SETUP: [&str; 22] = [
     "nodes",
+    "automatic",
     "fencing",
     "second",
     "resource",
@@ -323,6 +324,10 @@ impl Scenario {
                 if !(1..=NODES_MAX).contains(&layout.nodes) {
                     return Err(format!("there can be 1 to {NODES_MAX} nodes"));
                 }
+            }
+            "automatic" => {
+                words.one_of(&["timeout"])?;
+                layout.has_automatic_timeout = true;
             }
             "fencing" => {
                 devices = vec![words.time()?];

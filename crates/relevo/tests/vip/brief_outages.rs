@@ -1,0 +1,82 @@
+//! An outage of the holder that is shorter than the automatic timeout moves nothing, and a longer one moves the address once.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use super::{NEW_CLUSTER, await_on, calls, has, web_hosts};
+use crate::common::Cluster;
+
+const IP: &str = "172.31.0.100";
+/// Twice the timeout of release 0.4.0. It leaves a busy machine time to end the fault.
+const BRIEF: Duration = Duration::from_millis(1_500);
+/// A verdict or a failed link check would have taken effect after this time.
+const AFTERMATH: Duration = Duration::from_secs(3);
+
+/// A pair in which nodo1 holds an address with commands.
+fn pair(name: &str) -> Option<Cluster> {
+    let c = web_hosts(name)?;
+    c.ok("nodo1", &format!("relevo vip add {IP} {NEW_CLUSTER} --on-gain true --notify-master true --yes"));
+    c.until("the automatic timeout applies", |c| {
+        c.run("nodo2", "relevo failover-time").1.contains("2500 ms (shortened")
+    });
+    c.until("nodo1 can hold the address", |c| c.run("nodo1", "relevo vip move vip nodo1").0 == 0);
+    await_on(&c, IP, "nodo1");
+    Some(c)
+}
+
+#[test]
+fn a_brief_outage_of_the_holder_moves_nothing() {
+    let Some(c) = pair("vip-brief") else { return };
+    c.ok(
+        "nodo1",
+        "test -e /etc/corosync/corosync.conf && ! grep -E 'token|consensus' /etc/corosync/corosync.conf",
+    );
+    let before = calls(&c, "vip");
+
+    c.lab.loss("nodo1", 100.0).unwrap();
+    sleep(BRIEF);
+    c.lab.loss("nodo1", 0.0).unwrap();
+    sleep(AFTERMATH);
+    assert_eq!(calls(&c, "vip"), before, "after dropped packets");
+
+    c.lab.cut("nodo1").unwrap();
+    sleep(BRIEF);
+    c.lab.heal("nodo1").unwrap();
+    sleep(AFTERMATH);
+    assert_eq!(calls(&c, "vip"), before, "after a loss of carrier");
+
+    c.lab.freeze("nodo1").unwrap();
+    sleep(BRIEF);
+    c.lab.thaw("nodo1").unwrap();
+    sleep(AFTERMATH);
+    assert_eq!(calls(&c, "vip"), before, "after a pause");
+}
+
+/// The holder's next announcement falls due while it is frozen, because they are at most 10 s apart.
+#[test]
+fn a_holder_that_wakes_up_does_not_draw_the_clients_back() {
+    let Some(c) = pair("vip-waking") else { return };
+    let mac = |node| c.ok(node, "ip -o link show eth0 | grep -o 'ether [^ ]*' | cut -c7-").trim().to_string();
+    let old_holder = mac("nodo1");
+    let new_holder = mac("nodo2");
+    c.ok("host", &format!("ping -c 1 {IP}"));
+
+    c.lab.freeze("nodo1").unwrap();
+    c.until("nodo2 takes over", |c| has(c, "nodo2", IP));
+    c.until("the client follows", |c| c.ok("host", &format!("ip neigh show {IP}")).contains(&new_holder));
+    sleep(Duration::from_secs(10));
+
+    let mut monitor = c.lab.command("host", &["timeout", "8", "ip", "monitor", "neigh"]);
+    let monitor = monitor.stdout(std::process::Stdio::piped()).spawn().unwrap();
+    sleep(Duration::from_secs(1));
+    c.lab.thaw("nodo1").unwrap();
+    sleep(Duration::from_secs(1));
+    // This change shows that the monitor works.
+    c.ok("host", "ip neigh replace 172.31.0.77 lladdr 02:00:00:00:00:77 dev eth0");
+    await_on(&c, IP, "nodo2");
+
+    let changes = String::from_utf8(monitor.wait_with_output().unwrap().stdout).unwrap();
+    assert!(changes.contains("172.31.0.77"), "{changes}");
+    let is_misdirected = |line: &str| line.starts_with(&format!("{IP} ")) && line.contains(&old_holder);
+    assert!(!changes.lines().any(is_misdirected), "{changes}");
+}
