@@ -28,12 +28,12 @@ def packet_filter(lab: Lab, rules: dict[str, str], hook: str = ON_ARRIVAL) -> It
         lab.shell(host, f"nft delete {table}")
 
 
-def parent_group() -> Path:
+def parent_group(controller: str) -> Path:
     """The runner's own group. With cgroup v2, only the root may have both processes and groups with limits."""
     for line in Path("/proc/self/cgroup").read_text().splitlines():
         _, controllers, path = line.split(":", 2)
-        if controllers == "pids":
-            return CGROUP_ROOT / f"pids{path}"
+        if controller in controllers.split(","):
+            return CGROUP_ROOT / f"{controller}{path}"
     return CGROUP_ROOT
 
 
@@ -52,20 +52,27 @@ def dissolve(group: Path) -> bool:
 
 
 @contextmanager
+def control_group(lab: Lab, controller: str) -> Iterator[Path]:
+    """A new control group, whose members return to its parent at the end."""
+    group = parent_group(controller) / f"{lab.shared.name}-{next(serial)}"
+    try:
+        group.mkdir()
+        yield group
+    except OSError as error:
+        raise LabError(f"cannot use the {controller} controller of control groups: {error}") from error
+    finally:
+        if group.exists() and not wait_until(lambda: dissolve(group), 30):
+            raise LabError(f"cannot remove {group}")
+
+
+@contextmanager
 def without_new_processes(lab: Lab, host: str) -> Iterator[bool]:
     """Leaves a host's daemons no free processes or threads. Its init is exempt, because it is part of the lab."""
     init = lab.init(host)
     processes = descendants(init) if init else []
 
     # RLIMIT_NPROC does not apply to root, so this needs a control group.
-    group = parent_group() / f"{lab.shared.name}-{next(serial)}"
-    try:
-        group.mkdir()
+    with control_group(lab, "pids") as group:
         (group / "pids.max").write_text("0")
         move([process.name for process in processes], group)
         yield bool(processes)
-    except OSError as error:
-        raise LabError(f"cannot limit processes: {error}") from error
-    finally:
-        if group.exists() and not wait_until(lambda: dissolve(group), 30):
-            raise LabError(f"cannot remove {group}")

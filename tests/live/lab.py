@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 from contextlib import suppress
 from functools import cached_property
+from ipaddress import IPv6Address
 from pathlib import Path
 from typing import NamedTuple
 from xml.etree import ElementTree
@@ -203,7 +204,11 @@ class Lab:
 
     def has_address(self, host: str, address: str) -> bool:
         init = self.init(host)
-        return init is not None and f"-- {address}\n" in read_text(init / "net/fib_trie")
+        if init is None:
+            return False
+        if ":" in address:
+            return IPv6Address(address).packed.hex() in read_text(init / "net/if_inet6")
+        return f"-- {address}\n" in read_text(init / "net/fib_trie")
 
     def read_directory(self, host: str, directory: str, inner: str = "") -> dict[str, str]:
         """The content of each entry of a directory, or of the file `inner` in it. Empty while the host is off."""

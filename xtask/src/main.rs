@@ -52,6 +52,8 @@ cargo xtask COMMAND
                               under random faults, nothing runs twice and the cluster recovers (needs root; tests/soak)
   bench failover|cli|page|quorum-device|remotes|ring|scheduler|vip|vip-instances|all [--program PATH]
                               compare with upstream, side by side (all but scheduler need root)
+  bench outages [--program PATH] [--jobs N] [--rounds N] [--help] | outages --from FILE…
+                              what clients notice of a node's outage, beside keepalived (needs root; tests/outages)
 ";
 
 fn main() -> ExitCode {

@@ -25,6 +25,20 @@ pub fn target() -> PathBuf {
     std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from)
 }
 
+/// Removes an option and its value from the arguments.
+///
+/// # Errors
+/// The option has no value.
+pub fn take_option(arguments: &mut Vec<String>, option: &str) -> Result<Option<String>, String> {
+    let Some(position) = arguments.iter().position(|argument| argument == option) else { return Ok(None) };
+    if position + 1 == arguments.len() {
+        return Err(format!("{option} needs a value"));
+    }
+
+    arguments.remove(position);
+    Ok(Some(arguments.remove(position)))
+}
+
 /// Runs a command in the workspace.
 ///
 /// # Errors

@@ -3,6 +3,7 @@
 mod cli;
 pub mod cluster;
 mod failover;
+mod outages;
 mod page;
 mod quorum_device;
 mod remotes;
@@ -14,7 +15,7 @@ mod vip_instances;
 
 use std::path::{Path, PathBuf};
 
-use crate::run::{command, is_root, root, target};
+use crate::run::{command, is_root, root, take_option, target};
 use table::Table;
 
 /// The page for users, and the page with the long tables of single components.
@@ -26,10 +27,15 @@ const COMPONENT_PAGE: &str = "docs/internals/measurements.md";
 /// # Errors
 /// The name is unknown, or the benchmark failed.
 pub fn bench(arguments: &[String]) -> Result<(), String> {
-    let (arguments, built) = match arguments {
-        [rest @ .., option, path] if option == "--program" => (rest, Some(PathBuf::from(path))),
-        _ => (arguments, None),
-    };
+    let mut arguments = arguments.to_vec();
+    let built = take_option(&mut arguments, "--program")?.map(PathBuf::from);
+    if let [name, option, files @ ..] = arguments.as_slice()
+        && name == "outages"
+        && option == "--from"
+    {
+        return outages::write_tables(files);
+    }
+
     let wanted = arguments.first().map_or("all", String::as_str);
     if !is_root() && wanted != "scheduler" {
         return Err("upstream's programs need root: run it as root".into());
@@ -73,6 +79,10 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         println!("{text}");
         keep("vip", &text)?;
     }
+    if matches!(wanted, "outages" | "all") {
+        eprintln!("\n▸ bench outages: Relevo and keepalived on the same nodes (about 50 minutes with one job)");
+        outages::run(&program, if wanted == "outages" { &arguments[1..] } else { &[] })?;
+    }
     type Bench = fn(&Path) -> Result<Table, String>;
     let all: [(&str, Bench); 4] = [
         ("failover", failover::run),
@@ -81,11 +91,10 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         ("remotes", remotes::run),
     ];
     let chosen: Vec<_> = all.iter().filter(|(name, _)| wanted == "all" || wanted == *name).collect();
-    if chosen.is_empty() && !matches!(wanted, "scheduler" | "ring" | "page" | "vip" | "vip-instances") {
-        return Err(
-            "bench failover, cli, page, quorum-device, remotes, ring, scheduler, vip, vip-instances or all"
-                .into(),
-        );
+    if chosen.is_empty() && !matches!(wanted, "scheduler" | "ring" | "outages" | "page" | "vip" | "vip-instances") {
+        return Err("bench failover, cli, outages, page, quorum-device, remotes, ring, scheduler, vip, \
+                    vip-instances or all"
+            .into());
     }
     for (name, bench) in chosen {
         eprintln!("\n▸ bench {name}: first Relevo, then upstream (some minutes)");
@@ -112,6 +121,7 @@ fn install(from: &Path) -> Result<PathBuf, String> {
 }
 
 fn keep(name: &str, text: &str) -> Result<(), String> {
-    let page = if matches!(name, "cli" | "page" | "remotes" | "ring") { COMPONENT_PAGE } else { USER_PAGE };
+    let is_long = matches!(name, "cli" | "outage-matrix" | "page" | "remotes" | "ring");
+    let page = if is_long { COMPONENT_PAGE } else { USER_PAGE };
     table::write_section(&root().join(page), name, text).map_err(|error| format!("{page}: {error}"))
 }
