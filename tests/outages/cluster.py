@@ -132,8 +132,10 @@ class Cluster:
     def return_addresses(self) -> None:
         """Leaves both addresses on the first node alone."""
         if self.holders(self.keepalived) != [HOLDER]:
-            for node in self.nodes[1:]:
+            # The holder's keepalived restarts too, because it does not use a bridge that has been recreated.
+            for node in self.nodes:
                 self.run(node, STOP_KEEPALIVED)
+            self.run(HOLDER, START_KEEPALIVED)
             self._await_return(self.keepalived)
             for node in self.nodes[1:]:
                 self.run(node, START_KEEPALIVED)
