@@ -11,3 +11,8 @@ fn from_0_1_0() {
 fn from_0_2_0() {
     upgrade_from("0.2.0");
 }
+
+#[test]
+fn from_0_3_0() {
+    upgrade_from("0.3.0");
+}
