@@ -55,7 +55,9 @@ jobs:
         if: always()
         with:
           name: gate-${{ matrix.group }}-${{ github.run_attempt }}
-          path: target/gate/*/results
+          path: |
+            target/gate/results
+            tests/failed-seeds.txt
 
   publish:
     needs: [test, gate]

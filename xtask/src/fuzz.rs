@@ -124,6 +124,8 @@ fn run(program: &PathBuf, name: &str, seconds: u64) -> Result<(), String> {
         .arg(format!("-artifact_prefix={}/", faults.display()))
         .arg("-verbosity=0")
         .arg(&corpus)
+        // An input that has caused a fault is tried first in every later run.
+        .arg(&faults)
         .args(seeds(name));
     let output = command.output().map_err(|error| format!("{}: {error}", program.display()))?;
     if output.status.success() {

@@ -32,8 +32,9 @@ cargo xtask COMMAND
   test [--quick]              the shorter tests that need only Relevo; --quick omits the labs
   test --ci | --install       what CI runs: also linters, more seeds, all labs, upgrades and comparisons with upstream.
                               --install first installs what they need (root, Debian 12)
-  test --full [--install] [--artifact DIRECTORY] [--list] [PART…]
-                              the release gate: tests the shipped packages, and resumes where it stopped (needs root)
+  test --full [--install] [--artifact DIRECTORY] [--jobs N] [--list] [PART…]
+                              the release gate: tests the shipped packages, resumes where it stopped, and repeats
+                              only what a change can affect (needs root)
   lint                        check the Python, shell and JavaScript files
   labs [NAME…]                only lab tests, several at once: corosync/votes relevo/ring …
   twin check [--on MODE] [NAME…] | record NAME… | generate DIRECTORY SEED [COUNT]

@@ -22,7 +22,17 @@ pub fn is_excused(reason: &str) -> bool {
 
 fn is_excused_without(suites: &str, reason: &str) -> bool {
     UNAVOIDABLE.iter().any(|limit| reason.contains(limit))
-        || suites.split_whitespace().any(|name| reason.contains(&test_support::missing_suite(name)))
+        || suites.split_whitespace().any(|name| is_lack_of(name, reason))
+}
+
+fn is_lack_of(suite: &str, reason: &str) -> bool {
+    reason.contains(&test_support::missing_suite(suite))
+}
+
+/// The suites that tests have missed, and for which this checkout has no place. CI tolerates that, but the gate does not.
+fn absent_suites(reasons: &[&String], expects_suite: impl Fn(&str) -> bool) -> Vec<&'static str> {
+    let is_missed = |name| reasons.iter().any(|reason| is_lack_of(name, reason));
+    test_support::UPSTREAM_SUITES.into_iter().filter(|name| is_missed(name) && !expects_suite(name)).collect()
 }
 
 /// What was skipped so far, by this program or by tests: the number of tests for each reason.
@@ -160,13 +170,18 @@ impl Report {
     /// When a step failed.
     pub fn finish(mut self, is_strict: bool) -> Result<(), String> {
         let missed = missed();
+        let absent = absent_suites(&missed.keys().collect::<Vec<_>>(), test_support::expects_suite);
         if is_strict {
-            let avoidable = |reason: &&String| !is_excused(reason);
+            let avoidable =
+                |reason: &&String| !is_excused(reason) && !absent.iter().any(|name| is_lack_of(name, reason));
             self.faults.extend(missed.keys().filter(avoidable).map(|reason| format!("skipped: {reason}")));
         }
         println!("\n{}", self.table());
         for (reason, count) in &missed {
             println!("{SKIPPED} {count:>4}  {reason}");
+        }
+        if !absent.is_empty() {
+            println!("This checkout lacks these suites (see CONTRIBUTING.md): {}", absent.join(", "));
         }
         for fault in &self.faults {
             println!("FAILED: {fault}");
@@ -204,7 +219,7 @@ impl Report {
 
 #[cfg(test)]
 mod tests {
-    use super::{Count, Report, is_excused_without};
+    use super::{Count, Report, absent_suites, is_excused_without};
 
     #[test]
     fn each_step_has_a_row_and_a_result_of_its_own() {
@@ -236,5 +251,12 @@ mod tests {
         for suites in ["", "crm-suite", "suite"] {
             assert!(!is_excused_without(suites, &reason), "{suites}");
         }
+    }
+
+    #[test]
+    fn only_a_suite_without_a_place_may_be_absent() {
+        let reasons = [test_support::missing_suite("pcs-suite"), "needs nft".to_string()];
+        assert_eq!(absent_suites(&reasons.each_ref(), |_| false), ["pcs-suite"]);
+        assert!(absent_suites(&reasons.each_ref(), |_| true).is_empty());
     }
 }

@@ -26,22 +26,21 @@ const SHORT_STANDBY: &[&str] = &[
     "--plan=0 0 arrange nodo1 standby; 0 16 slow active power monitor 25; 0.5 15 port standby 100",
 ];
 
-/// The runs of the release gate, which take more than three hours together.
-pub const FULL_RUNS: &[&[&str]] = &[
-    &["--self-test"],
-    &["--minutes=15", "--seed=1", "--topology=unfenced"],
-    &["--minutes=15", "--seed=2", "--topology=unfenced", "--nodes=3", "--transport=udpu"],
-    &["--minutes=15", "--seed=3", "--topology=unfenced", "--corosync=upstream"],
-    &["--minutes=15", "--seed=4", "--topology=fenced"],
-    &["--minutes=15", "--seed=5", "--topology=qdevice"],
-    &["--minutes=15", "--seed=6", "--topology=remote"],
-    &["--minutes=15", "--seed=7", "--topology=mixed", "--nodes=3"],
-    &["--standby", "--minutes=15", "--seed=8"],
-    &["--standby", "--minutes=15", "--seed=9", "--nodes=3"],
-    &["--standby", "--minutes=15", "--seed=10", "--topology=mixed"],
-    &["--standby", "--minutes=15", "--seed=11", "--topology=mixed", "--nodes=3"],
-    &["--administration", "--seed=2", "--steps=60"],
-    &["--administration", "--seed=3", "--steps=60"],
+/// The random runs of the release gate, which adds a new seed to each.
+pub const FULL_RUNS: &[(&str, &[&str])] = &[
+    ("unfenced", &["--minutes=15", "--topology=unfenced"]),
+    ("unfenced-udpu", &["--minutes=15", "--topology=unfenced", "--nodes=3", "--transport=udpu"]),
+    ("unfenced-upstream-corosync", &["--minutes=15", "--topology=unfenced", "--corosync=upstream"]),
+    ("fenced", &["--minutes=15", "--topology=fenced"]),
+    ("qdevice", &["--minutes=15", "--topology=qdevice"]),
+    ("remote", &["--minutes=15", "--topology=remote"]),
+    ("mixed", &["--minutes=15", "--topology=mixed", "--nodes=3"]),
+    ("standby-pair", &["--standby", "--minutes=15"]),
+    ("standby-three", &["--standby", "--minutes=15", "--nodes=3"]),
+    ("standby-mixed-pair", &["--standby", "--minutes=15", "--topology=mixed"]),
+    ("standby-mixed-three", &["--standby", "--minutes=15", "--topology=mixed", "--nodes=3"]),
+    ("administration-1", &["--administration", "--steps=60"]),
+    ("administration-2", &["--administration", "--steps=60"]),
 ];
 
 /// `cargo xtask soak`.

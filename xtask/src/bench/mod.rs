@@ -80,7 +80,9 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         keep("vip", &text)?;
     }
     if matches!(wanted, "outages" | "all") {
-        eprintln!("\n▸ bench outages: Relevo and keepalived on the same nodes (about 50 minutes with one job)");
+        eprintln!(
+            "\n▸ bench outages: Relevo and keepalived on the same nodes (about 50 minutes with one job)"
+        );
         outages::run(&program, if wanted == "outages" { &arguments[1..] } else { &[] })?;
     }
     type Bench = fn(&Path) -> Result<Table, String>;
@@ -91,7 +93,9 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         ("remotes", remotes::run),
     ];
     let chosen: Vec<_> = all.iter().filter(|(name, _)| wanted == "all" || wanted == *name).collect();
-    if chosen.is_empty() && !matches!(wanted, "scheduler" | "ring" | "outages" | "page" | "vip" | "vip-instances") {
+    if chosen.is_empty()
+        && !matches!(wanted, "scheduler" | "ring" | "outages" | "page" | "vip" | "vip-instances")
+    {
         return Err("bench failover, cli, outages, page, quorum-device, remotes, ring, scheduler, vip, \
                     vip-instances or all"
             .into());

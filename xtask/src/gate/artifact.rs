@@ -3,10 +3,14 @@
 use std::env::consts::ARCH;
 use std::path::{Path, PathBuf};
 
+use super::inputs::{Checkout, Inputs};
 use crate::release;
 use crate::run::{command, stdout, target};
 
-/// In the directory of the release: the hash of the sources from which the gate has built it.
+/// The sources of the release.
+const INPUTS: Inputs = Inputs::program_and(&["CHANGELOG.md", "README.md", "contrib", "docs", "packaging"]);
+
+/// In the directory of the release: the fingerprint of the sources from which the gate has built it.
 const SOURCE: &str = ".source";
 
 const UNPACK: &str = r#"cd "$1"; exec 9>lock; flock 9; [ ! -e unpacked ] || exit 0
@@ -17,7 +21,9 @@ const UNPACK: &str = r#"cd "$1"; exec 9>lock; flock 9; [ ! -e unpacked ] || exit
 
 pub struct Artifact {
     files: PathBuf,
-    /// Named after the hash of the files. It has the results and the unpacked packages.
+    /// Identifies the contents of the files.
+    pub hash: String,
+    /// Has the unpacked packages, and what failed parts leave behind.
     pub directory: PathBuf,
 }
 
@@ -28,9 +34,8 @@ fn hash(script: &str, argument: &Path) -> Option<String> {
     printed.get(..16).map(str::to_string)
 }
 
-fn source_hash() -> Result<String, String> {
-    let script = "git rev-parse HEAD && git diff --binary HEAD && git ls-files -zo --exclude-standard | xargs -0r sha256sum";
-    hash(script, Path::new("bash")).ok_or_else(|| "git cannot describe the checkout".into())
+fn is_built_from(checkout: &Checkout, files: &Path) -> bool {
+    std::fs::read_to_string(files.join(SOURCE)).is_ok_and(|source| source == checkout.fingerprint(INPUTS))
 }
 
 impl Artifact {
@@ -38,22 +43,25 @@ impl Artifact {
         let files = files.canonicalize().map_err(|error| format!("{}: {error}", files.display()))?;
         let hash = hash(r#"cd "$0" && LC_ALL=C && sha256sum -- *.tar.gz *.rpm *.run"#, &files)
             .ok_or_else(|| format!("{} does not have the files of 'cargo xtask release'", files.display()))?;
-        Ok(Artifact { files, directory: target().join("gate").join(hash) })
+        Ok(Artifact { files, directory: target().join("gate").join(&hash), hash })
     }
 
-    /// The release that [`Artifact::build`] has made, unless the checkout has changed since.
-    pub fn of_checkout() -> Result<Option<Artifact>, String> {
+    /// Whether the gate has built these files from the sources that the checkout has now.
+    pub fn is_of(&self, checkout: &Checkout) -> bool {
+        is_built_from(checkout, &self.files)
+    }
+
+    /// The release that [`Artifact::build`] has made, unless its sources have changed since.
+    pub fn of_checkout(checkout: &Checkout) -> Result<Option<Artifact>, String> {
         let files = target().join(release::DIRECTORY);
-        let is_current = std::fs::read_to_string(files.join(SOURCE)).ok() == Some(source_hash()?);
-        is_current.then(|| Artifact::open(&files)).transpose()
+        is_built_from(checkout, &files).then(|| Artifact::open(&files)).transpose()
     }
 
-    pub fn build() -> Result<Artifact, String> {
-        let source = source_hash()?;
+    pub fn build(checkout: &Checkout) -> Result<Artifact, String> {
         release::release(&[])?;
 
         let files = target().join(release::DIRECTORY);
-        std::fs::write(files.join(SOURCE), source)
+        std::fs::write(files.join(SOURCE), checkout.fingerprint(INPUTS))
             .map_err(|error| format!("{}: {error}", files.display()))?;
         Artifact::open(&files)
     }
@@ -74,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_belong_to_the_contents_of_the_files() {
+    fn a_build_is_identified_by_the_contents_of_its_files() {
         let scratch = tempfile::tempdir().unwrap();
         let files = scratch.path().to_owned();
         assert!(Artifact::open(&files).is_err());

@@ -1,149 +1,392 @@
-//! Runs parts and keeps their results. Attempt N of a part has `PART/N.log`, and `PART/N.result` once it has ended.
+//! Runs parts and keeps their results. Attempt N of a part has the files `PART/N.json` and `PART/N.log`.
 
+use std::collections::BTreeMap;
+use std::fmt;
 use std::fs::{self, File};
 use std::io;
-use std::path::PathBuf;
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Instant;
 
+use serde::{Deserialize, Serialize};
+
+use super::part::{Part, Random};
+use super::queue::{self, Capacity};
+use super::seeds::{self, FailedSeeds, Failure};
 use crate::report::{SKIPPED, is_excused};
 use crate::run::{DEFAULT_SIGNALS, root, without_package};
 
-const PASSED: &str = "passed";
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Outcome {
+    /// The part is running, or the gate was interrupted.
+    Unfinished,
+    Passed,
+    /// The line that gives the reason.
+    Skipped(String),
+    Failed,
+    TimedOut,
+}
 
-pub struct Part {
-    pub name: String,
-    /// Parts with the same lock share directories, so only one gate at a time may run them.
-    pub lock: String,
-    pub limit: Duration,
-    /// Runs in the workspace's directory.
-    pub command: Command,
+impl fmt::Display for Outcome {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Outcome::Unfinished => "unfinished",
+            Outcome::Passed => "passed",
+            Outcome::Skipped(line) => line,
+            Outcome::Failed => "FAILED",
+            Outcome::TimedOut => "TIMED OUT",
+        })
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Attempt {
+    outcome: Outcome,
+    seconds: u64,
+    seed: Option<u64>,
+    /// The fingerprint of the part's inputs.
+    inputs: String,
+    build: String,
+    commit: String,
+}
+
+/// What the gate is testing now.
+pub struct Subject {
+    /// Identifies the files of the release.
+    pub build: String,
+    pub commit: String,
+    /// The fingerprint of each part's inputs, by its name.
+    pub inputs: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standing {
+    /// The part must run.
+    Open,
+    Passed,
+    /// None of its inputs has changed since.
+    PassedOnEarlierBuild,
+    /// The part's seed has failed with these very inputs, so a pass would be luck.
+    StaysFailed,
 }
 
 pub struct Ledger {
     directory: PathBuf,
+    subject: Subject,
+    failed_seeds: FailedSeeds,
 }
 
 impl Ledger {
-    pub fn new(directory: PathBuf) -> Ledger {
-        Ledger { directory }
+    pub fn new(directory: PathBuf, subject: Subject, failed_seeds: FailedSeeds) -> Ledger {
+        Ledger { directory, subject, failed_seeds }
     }
 
     fn file(&self, part: &Part, attempt: usize, extension: &str) -> PathBuf {
         self.directory.join(&part.name).join(format!("{attempt}.{extension}"))
     }
 
-    /// The first line of each result, oldest first.
-    fn outcomes(&self, part: &Part) -> Vec<String> {
-        let attempts = (1..).take_while(|attempt| self.file(part, *attempt, "log").exists());
-        let results = attempts
-            .map(|attempt| fs::read_to_string(self.file(part, attempt, "result")).unwrap_or_default());
-        results.map(|text| text.lines().next().unwrap_or("unfinished").to_string()).collect()
+    fn inputs(&self, part: &Part) -> &str {
+        &self.subject.inputs[&part.name]
     }
 
-    pub fn has_passed(&self, part: &Part) -> bool {
-        self.outcomes(part).last().is_some_and(|outcome| outcome == PASSED)
+    /// Oldest first.
+    fn attempts(&self, part: &Part) -> io::Result<Vec<Attempt>> {
+        let files = (1..).map(|number| self.file(part, number, "json")).take_while(|file| file.exists());
+        files.map(|file| Ok(serde_json::from_slice(&fs::read(file)?)?)).collect()
     }
 
-    /// All outcomes, so that a later pass does not hide a failure.
-    pub fn history(&self, part: &Part) -> String {
-        let outcomes = self.outcomes(part);
-        if outcomes.is_empty() { "not run".into() } else { outcomes.join(", then ") }
+    fn has_failed_seed(&self, part: &Part) -> io::Result<bool> {
+        let Some(Random { stored_as, seed: Some(seed), .. }) = &part.random else { return Ok(false) };
+        let failure = Failure { part: stored_as.clone(), seed: *seed, inputs: self.inputs(part).into() };
+        Ok(self.failed_seeds.read().map_err(io::Error::other)?.contains(&failure))
     }
 
-    /// Runs each part that has not passed, once, under the command `wrapper`. `commit` identifies the tests.
-    pub fn run(&self, mut parts: Vec<&Part>, wrapper: &[&str], commit: &str) -> io::Result<()> {
-        parts.retain(|part| !self.has_passed(part));
-        // Otherwise a long part that keeps failing would hold up the rest at each resumption.
-        parts.sort_by_cached_key(|part| self.outcomes(part).len());
-
-        for part in parts {
-            self.attempt(part, wrapper, commit)?;
+    pub fn standing(&self, part: &Part) -> io::Result<Standing> {
+        if self.has_failed_seed(part)? {
+            return Ok(Standing::StaysFailed);
         }
-        Ok(())
+
+        let latest = self.attempts(part)?.into_iter().rfind(|attempt| attempt.inputs == self.inputs(part));
+        Ok(match latest.filter(|attempt| attempt.outcome == Outcome::Passed) {
+            None => Standing::Open,
+            Some(attempt) if attempt.build == self.subject.build => Standing::Passed,
+            Some(_) => Standing::PassedOnEarlierBuild,
+        })
     }
 
-    fn attempt(&self, part: &Part, wrapper: &[&str], commit: &str) -> io::Result<()> {
-        let attempt = self.outcomes(part).len() + 1;
-        let path = self.file(part, attempt, "log");
-        fs::create_dir_all(self.directory.join(&part.name))?;
-        let log = File::create(&path)?;
-        println!("▸ {}: {}", part.name, path.display());
+    /// All outcomes, so that a later pass does not hide a failure. It omits the passes that a change has outdated.
+    pub fn history(&self, part: &Part) -> io::Result<String> {
+        let mut attempts = self.attempts(part)?;
+        let is_current = |attempt: &Attempt| attempt.inputs == self.inputs(part);
+        attempts.retain(|attempt| is_current(attempt) || attempt.outcome != Outcome::Passed);
 
-        let mut command = Command::new("env");
-        without_package(&mut command);
-        command.arg(DEFAULT_SIGNALS).args(wrapper);
-        command.args(["timeout", "--kill-after=30", &part.limit.as_secs_f64().to_string()]);
-        command.arg(part.command.get_program()).args(part.command.get_args());
-        command.envs(part.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
-        command.current_dir(root()).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+        let mut steps: Vec<String> = attempts.iter().map(|attempt| self.describe(attempt)).collect();
+        if self.has_failed_seed(part)? {
+            steps.push(format!("stays FAILED until its inputs change; see {}", seeds::FILE));
+        } else if !attempts.iter().any(is_current) {
+            steps.push("not run".into());
+        }
+        Ok(steps.join(", then "))
+    }
 
-        let start = Instant::now();
-        let status = command.status()?;
-        let took = start.elapsed();
+    fn describe(&self, attempt: &Attempt) -> String {
+        let mut text = attempt.outcome.to_string();
+        if let Some(seed) = attempt.seed {
+            text += &format!(" with seed {seed}");
+        }
+        if attempt.build != self.subject.build {
+            text += &format!(" on the earlier build {} ({})", attempt.build, attempt.commit);
+        }
+        text
+    }
 
-        let output = String::from_utf8_lossy(&fs::read(path)?).into_owned();
-        let skip = output.lines().find(|line| line.starts_with(SKIPPED) && !is_excused(line));
-        let outcome = match status.success() {
-            true => skip.unwrap_or(PASSED),
-            false if took >= part.limit => "TIMED OUT",
-            false => "FAILED",
+    /// Runs each open part once, under the command `wrapper`.
+    pub fn run(&self, parts: &[&Part], capacity: Capacity, wrapper: &[&str]) -> io::Result<()> {
+        let mut open = Vec::new();
+        for part in parts {
+            if self.standing(part)? == Standing::Open {
+                let attempts = self.attempts(part)?;
+                open.push((
+                    attempts.iter().filter(|attempt| attempt.inputs == self.inputs(part)).count(),
+                    *part,
+                ));
+            }
+        }
+        // Otherwise a long part that keeps failing would hold up the rest at each resumption.
+        open.sort_by_key(|(attempts, part)| (*attempts, part.load));
+
+        queue::run(open.into_iter().map(|(_, part)| part).collect(), capacity, |part| {
+            self.attempt(part, wrapper)
+        })
+    }
+
+    fn attempt(&self, part: &Part, wrapper: &[&str]) -> io::Result<()> {
+        let earlier = self.attempts(part)?;
+        let number = earlier.len() + 1;
+        let mut attempt = Attempt {
+            outcome: Outcome::Unfinished,
+            seconds: 0,
+            seed: part.random.as_ref().map(|random| next_seed(random, &earlier)),
+            inputs: self.inputs(part).into(),
+            build: self.subject.build.clone(),
+            commit: self.subject.commit.clone(),
         };
-        println!("  {outcome} ({} s)", took.as_secs());
-        fs::write(
-            self.file(part, attempt, "result"),
-            format!("{outcome}\n{} s\ntests of {commit}\n", took.as_secs()),
-        )
+        fs::create_dir_all(self.directory.join(&part.name))?;
+        save(&attempt, &self.file(part, number, "json"))?;
+
+        let log = self.file(part, number, "log");
+        println!("▸ {}: {}", part.name, log.display());
+        let start = Instant::now();
+        attempt.outcome = execute(part, attempt.seed, wrapper, &log)?;
+        attempt.seconds = start.elapsed().as_secs();
+        println!("  {}: {} ({} s)", part.name, self.describe(&attempt), attempt.seconds);
+
+        if let (Some(random), Some(seed)) = (&part.random, attempt.seed)
+            && matches!(attempt.outcome, Outcome::Failed | Outcome::TimedOut)
+        {
+            let inputs = attempt.inputs.clone();
+            self.failed_seeds.add(&Failure { part: random.stored_as.clone(), seed, inputs })?;
+        }
+        save(&attempt, &self.file(part, number, "json"))
     }
+}
+
+/// An interrupted attempt may have been about to fail, so its seed is repeated.
+fn next_seed(random: &Random, earlier: &[Attempt]) -> u64 {
+    let interrupted = earlier.last().filter(|attempt| attempt.outcome == Outcome::Unfinished);
+    random.seed.or(interrupted.and_then(|attempt| attempt.seed)).unwrap_or_else(seeds::fresh)
+}
+
+/// Replaces the file in one step, so that an interruption cannot leave half of it.
+fn save(attempt: &Attempt, file: &Path) -> io::Result<()> {
+    let partial = file.with_extension("partial");
+    fs::write(&partial, serde_json::to_vec_pretty(attempt)?)?;
+    fs::rename(partial, file)
+}
+
+fn execute(part: &Part, seed: Option<u64>, wrapper: &[&str], log: &Path) -> io::Result<Outcome> {
+    let limit_s = part.limit.as_secs_f64().to_string();
+    let mut command =
+        part.command_under([&[DEFAULT_SIGNALS], wrapper, &["timeout", "--kill-after=30", &limit_s]].concat());
+    if let (Some(random), Some(seed)) = (&part.random, seed) {
+        command.args((random.arguments)(seed));
+    }
+    without_package(&mut command);
+    let output = File::create(log)?;
+    command.current_dir(root()).stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
+
+    let start = Instant::now();
+    if !command.status()?.success() {
+        return Ok(if start.elapsed() >= part.limit { Outcome::TimedOut } else { Outcome::Failed });
+    }
+
+    let output = String::from_utf8_lossy(&fs::read(log)?).into_owned();
+    let skip = output.lines().find(|line| line.starts_with(SKIPPED) && !is_excused(line));
+    Ok(skip.map_or(Outcome::Passed, |line| Outcome::Skipped(line.into())))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::process::Command;
+    use std::time::Duration;
 
-    /// A part that runs a script in the ledger's directory, and notes its name in the file `ran`.
-    fn part(ledger: &Ledger, name: &str, script: &str) -> Part {
-        let mut command = Command::new("sh");
-        command
-            .env("PLACE", &ledger.directory)
-            .args(["-ec", &format!(r#"cd "${{PLACE:?}}"; echo {name} >>ran; {script}"#)]);
-        Part { name: name.into(), lock: name.into(), limit: Duration::from_secs(600), command }
+    use super::*;
+    use crate::gate::inputs::Inputs;
+    use crate::gate::part::{Load, with_failed_seeds};
+
+    const ONE_AT_A_TIME: Capacity = Capacity { parts: 1, computing: 1 };
+
+    /// The directory in which stand-ins for parts run, and in which the gate keeps its files.
+    struct Scratch(tempfile::TempDir);
+
+    impl Scratch {
+        fn new() -> Scratch {
+            let scratch = Scratch(tempfile::tempdir().unwrap());
+            scratch.touch("seeds");
+            scratch
+        }
+
+        fn touch(&self, name: &str) {
+            fs::write(self.0.path().join(name), "").unwrap();
+        }
+
+        /// A part that notes its name and its seed in the file `ran`, and then runs a script.
+        fn part(&self, name: &str, script: &str) -> Part {
+            let script = format!(r#"cd "${{PLACE:?}}"; echo {name} $1 >>ran; {script}"#);
+            let mut command = Command::new("sh");
+            command.env("PLACE", self.0.path()).args(["-ec", &script, "sh"]);
+            Part::new(name, 10, Load::Waits, Inputs::EVERYTHING, command)
+        }
+
+        /// A random part, and those for its stored seeds.
+        fn random_parts(&self, script: &str) -> Vec<Part> {
+            let part = self.part("random", script).with_seed(|seed| vec![seed.to_string()]);
+            with_failed_seeds(vec![part], &self.failed_seeds().read().unwrap()).unwrap()
+        }
+
+        fn failed_seeds(&self) -> FailedSeeds {
+            FailedSeeds { file: self.0.path().join("seeds") }
+        }
+
+        /// Runs a gate in which each part has the fingerprint that `inputs` gives for its name.
+        fn run(&self, parts: &[Part], build: &str, inputs: fn(&str) -> &str) -> Ledger {
+            let inputs = parts.iter().map(|part| (part.name.clone(), inputs(&part.name).into())).collect();
+            let subject = Subject { build: build.into(), commit: format!("commit {build}"), inputs };
+            let ledger = Ledger::new(self.0.path().join("results"), subject, self.failed_seeds());
+            ledger.run(&parts.iter().collect::<Vec<_>>(), ONE_AT_A_TIME, &[]).unwrap();
+            ledger
+        }
+
+        /// What has run since the last call.
+        fn ran(&self) -> Vec<String> {
+            let text = fs::read_to_string(self.0.path().join("ran")).unwrap();
+            self.touch("ran");
+            text.lines().map(str::to_string).collect()
+        }
+    }
+
+    fn histories(ledger: &Ledger, parts: &[Part]) -> Vec<String> {
+        parts.iter().map(|part| ledger.history(part).unwrap()).collect()
+    }
+
+    fn standings(ledger: &Ledger, parts: &[Part]) -> Vec<Standing> {
+        parts.iter().map(|part| ledger.standing(part).unwrap()).collect()
+    }
+
+    /// Leaves the files as a gate does that is killed during the part's first attempt.
+    fn interrupt(ledger: &Ledger, part: &Part) {
+        let attempt = Attempt { outcome: Outcome::Unfinished, ..ledger.attempts(part).unwrap().remove(0) };
+        save(&attempt, &ledger.file(part, 1, "json")).unwrap();
     }
 
     #[test]
     fn a_failure_a_skip_or_a_hang_is_recorded_and_stops_nothing() {
-        let scratch = tempfile::tempdir().unwrap();
-        let ledger = Ledger::new(scratch.path().join("results"));
+        let scratch = Scratch::new();
         let parts = [
-            part(&ledger, "fails", "exit 1"),
-            part(&ledger, "skips", "echo SKIPPED: needs qemu >&2"),
-            Part { limit: Duration::from_millis(100), ..part(&ledger, "hangs", "sleep 600") },
-            Part { command: Command::new("/missing/program"), ..part(&ledger, "missing", "") },
-            part(&ledger, "group/passes", "true"),
+            scratch.part("fails", "exit 1"),
+            scratch.part("skips", "echo SKIPPED: needs qemu >&2"),
+            Part { limit: Duration::from_millis(100), ..scratch.part("hangs", "sleep 600") },
+            Part { command: Command::new("/missing/program"), ..scratch.part("missing", "") },
+            scratch.part("group/passes", "true"),
         ];
-        ledger.run(parts.iter().collect(), &[], "").unwrap();
+        let ledger = scratch.run(&parts, "1", |_| "same");
 
-        let histories = parts.each_ref().map(|part| ledger.history(part));
-        assert_eq!(histories, ["FAILED", "SKIPPED: needs qemu", "TIMED OUT", "FAILED", "passed"]);
-        assert_eq!(parts.iter().filter(|part| ledger.has_passed(part)).count(), 1);
+        assert_eq!(
+            histories(&ledger, &parts),
+            ["FAILED", "SKIPPED: needs qemu", "TIMED OUT", "FAILED", "passed"]
+        );
+        assert_eq!(standings(&ledger, &parts[..4]), [Standing::Open; 4]);
+        assert_eq!(standings(&ledger, &parts[4..]), [Standing::Passed]);
     }
 
     #[test]
     fn a_resumed_run_begins_with_new_parts_and_keeps_earlier_failures() {
-        let scratch = tempfile::tempdir().unwrap();
-        let ledger = Ledger::new(scratch.path().join("results"));
+        let scratch = Scratch::new();
         let parts = [("a", "true"), ("b", "test -e repaired"), ("c", "true"), ("d", "true")]
-            .map(|(name, script)| part(&ledger, name, script));
-        ledger.run(parts.iter().take(3).collect(), &[], "").unwrap();
-        // The gate was killed during the third part.
-        fs::remove_file(ledger.file(&parts[2], 1, "result")).unwrap();
-        assert_eq!(ledger.history(&parts[3]), "not run");
+            .map(|(name, script)| scratch.part(name, script));
+        interrupt(&scratch.run(&parts[..3], "1", |_| "same"), &parts[2]);
+        assert_eq!(scratch.ran(), ["a", "b", "c"]);
 
-        fs::write(ledger.directory.join("repaired"), "").unwrap();
-        ledger.run(parts.iter().collect(), &[], "").unwrap();
+        scratch.touch("repaired");
+        let ledger = scratch.run(&parts, "1", |_| "same");
 
-        assert_eq!(fs::read_to_string(ledger.directory.join("ran")).unwrap(), "a\nb\nc\nd\nb\nc\n");
-        let histories = parts.each_ref().map(|part| ledger.history(part));
-        assert_eq!(histories, ["passed", "FAILED, then passed", "unfinished, then passed", "passed"]);
+        assert_eq!(scratch.ran(), ["d", "b", "c"]);
+        let expected = ["passed", "FAILED, then passed", "unfinished, then passed", "passed"];
+        assert_eq!(histories(&ledger, &parts), expected);
+    }
+
+    #[test]
+    fn a_new_build_repeats_only_the_parts_whose_inputs_have_changed() {
+        let scratch = Scratch::new();
+        let parts = ["changed", "same"].map(|name| scratch.part(name, "true"));
+        scratch.run(&parts, "1", |_| "same");
+        scratch.ran();
+
+        let ledger = scratch.run(&parts, "2", |name| name);
+
+        assert_eq!(scratch.ran(), ["changed"]);
+        assert_eq!(standings(&ledger, &parts), [Standing::Passed, Standing::PassedOnEarlierBuild]);
+        assert_eq!(histories(&ledger, &parts), ["passed", "passed on the earlier build 1 (commit 1)"]);
+    }
+
+    #[test]
+    fn a_failed_seed_stays_failed_until_a_change_passes_it() {
+        let scratch = Scratch::new();
+        scratch.run(&scratch.random_parts("false"), "1", |_| "faulty");
+        let failed = scratch.ran().remove(0);
+
+        // Neither another seed, nor luck, nor a new build of the same sources passes it.
+        let parts = scratch.random_parts("true");
+        let ledger = scratch.run(&parts, "2", |_| "faulty");
+        assert_eq!(standings(&ledger, &parts), [Standing::Passed, Standing::StaysFailed]);
+        assert!(!scratch.ran().contains(&failed));
+
+        // A change that does not repair the fault leaves it failed too.
+        let parts = scratch.random_parts(&format!(r#"test "random $1" != "{failed}""#));
+        let ledger = scratch.run(&parts, "3", |_| "still-faulty");
+        assert_eq!(standings(&ledger, &parts), [Standing::Passed, Standing::StaysFailed]);
+        assert!(scratch.ran().contains(&failed));
+
+        // After the repair, the seed is a regression test.
+        for inputs in [|_: &str| "repaired", |_: &str| "changed-again"] as [fn(&str) -> &str; 2] {
+            let parts = scratch.random_parts("true");
+            let ledger = scratch.run(&parts, "4", inputs);
+            assert_eq!(standings(&ledger, &parts), [Standing::Passed; 2]);
+            assert!(scratch.ran().contains(&failed));
+        }
+    }
+
+    #[test]
+    fn only_an_interrupted_attempt_repeats_its_seed() {
+        let scratch = Scratch::new();
+        let parts = scratch.random_parts("true");
+        interrupt(&scratch.run(&parts, "1", |_| "same"), &parts[0]);
+        scratch.run(&parts, "1", |_| "same");
+        scratch.run(&parts, "2", |_| "changed");
+
+        let ran = scratch.ran();
+        assert_eq!(ran[0], ran[1]);
+        assert_ne!(ran[1], ran[2]);
     }
 }

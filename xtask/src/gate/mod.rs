@@ -1,20 +1,31 @@
-//! The release gate, `cargo xtask test --full`: runs each part that has not yet passed on the files of a release.
+//! The release gate, `cargo xtask test --full`: runs each part that has not yet passed with its present inputs.
 
 mod artifact;
+mod inputs;
 mod ledger;
+mod part;
 mod parts;
+mod queue;
+mod seeds;
 
 use std::collections::BTreeSet;
 use std::fs::File;
+use std::io;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use artifact::Artifact;
-use ledger::{Ledger, Part};
+use inputs::Checkout;
+use ledger::{Ledger, Standing, Subject};
+use part::Part;
+use queue::Capacity;
+use seeds::FailedSeeds;
 
 use crate::prerequisites;
-use crate::run::{can_run_labs, root, stdout, target};
+use crate::run::{can_run_labs, processors, root, stdout, target};
 
-const USAGE: &str = "usage: cargo xtask test --full [--install] [--artifact DIRECTORY] [--list] [PART…]";
+const USAGE: &str =
+    "usage: cargo xtask test --full [--install] [--artifact DIRECTORY] [--jobs N] [--list] [PART…]";
 
 /// Gives a part its own PID namespace, so that its labs end with it, also at its time limit or if the gate is killed. The
 /// shell stays as the first process, and reaps orphans.
@@ -37,6 +48,7 @@ struct Options<'a> {
     installs: bool,
     only_lists: bool,
     artifact: Option<PathBuf>,
+    jobs: Option<NonZeroUsize>,
     /// Parts such as `vm/drbd`, or groups such as `vm`. Empty for all.
     selection: Vec<&'a str>,
 }
@@ -50,6 +62,7 @@ fn parse<'a>(words: &[&'a str]) -> Result<Options<'a>, String> {
             "--install" => options.installs = true,
             "--list" => options.only_lists = true,
             "--artifact" => options.artifact = Some(rest.next().ok_or(USAGE)?.into()),
+            "--jobs" => options.jobs = Some(rest.next().and_then(|word| word.parse().ok()).ok_or(USAGE)?),
             _ if word.starts_with('-') => return Err(USAGE.into()),
             _ => options.selection.push(word),
         }
@@ -82,13 +95,59 @@ fn lock_parts(parts: &[&Part], directory: &Path) -> Result<Vec<File>, String> {
     Ok(locks)
 }
 
+fn failed_seeds() -> FailedSeeds {
+    FailedSeeds { file: root().join(seeds::FILE) }
+}
+
+fn all_parts(artifact: &Path) -> Result<Vec<Part>, String> {
+    part::with_failed_seeds(parts::all(artifact)?, &failed_seeds().read()?)
+}
+
+fn subject(parts: &[Part], checkout: &Checkout, artifact: &Artifact) -> Subject {
+    // Files whose sources are unknown share their results with no other build.
+    let is_foreign = !artifact.is_of(checkout);
+    let fingerprint = |part: &Part| {
+        let sources = checkout.fingerprint(part.inputs);
+        if is_foreign && part.tests_artifact() {
+            inputs::fingerprint([&sources, &artifact.hash])
+        } else {
+            sources
+        }
+    };
+
+    Subject {
+        build: artifact.hash.clone(),
+        commit: stdout("git", &["describe", "--always", "--dirty"]).unwrap_or_default().trim().into(),
+        inputs: parts.iter().map(|part| (part.name.clone(), fingerprint(part))).collect(),
+    }
+}
+
+/// Prints the history of the selected parts, and returns how many of them have not passed.
+fn summarise(ledger: &Ledger, parts: &[Part], selected: &[&Part]) -> io::Result<usize> {
+    let has_passed =
+        |standing: &Standing| matches!(standing, Standing::Passed | Standing::PassedOnEarlierBuild);
+
+    println!();
+    let mut open = 0;
+    for part in selected {
+        println!("{:<50} {}", part.name, ledger.history(part)?);
+        open += usize::from(!has_passed(&ledger.standing(part)?));
+    }
+
+    let standings = parts.iter().map(|part| ledger.standing(part)).collect::<io::Result<Vec<_>>>()?;
+    let passed = standings.iter().filter(|standing| has_passed(standing)).count();
+    let earlier = standings.iter().filter(|standing| **standing == Standing::PassedOnEarlierBuild).count();
+    println!("{passed} of all {} parts have passed, {earlier} of them on an earlier build", parts.len());
+    Ok(open)
+}
+
 /// # Errors
 /// The release cannot be built, or a selected part has not passed.
 pub fn gate(words: &[&str]) -> Result<(), String> {
     let options = parse(words)?;
     // The names do not depend on the artifact, so a wrong one is reported before the build.
-    let names = parts::all(&root())?;
-    let selected = select(&names, &options.selection)?;
+    let names = all_parts(&root())?;
+    let named = select(&names, &options.selection)?;
 
     if options.installs {
         prerequisites::install_packages(true)?;
@@ -98,46 +157,42 @@ pub fn gate(words: &[&str]) -> Result<(), String> {
         return Err("no part can run".into());
     }
 
+    let checkout = Checkout::read()?;
     let artifact = match options.artifact {
         Some(files) => Some(Artifact::open(&files)?),
-        None if options.only_lists => Artifact::of_checkout()?,
-        None => Some(Artifact::of_checkout()?.map_or_else(Artifact::build, Ok)?),
+        None if options.only_lists => Artifact::of_checkout(&checkout)?,
+        None => Some(Artifact::of_checkout(&checkout)?.map_or_else(|| Artifact::build(&checkout), Ok)?),
     };
     let Some(artifact) = artifact else {
-        for part in selected {
+        for part in named {
             println!("{}", part.name);
         }
         return Ok(());
     };
 
-    let ledger = Ledger::new(artifact.directory.join("results"));
+    let parts = all_parts(&artifact.directory)?;
+    let selected = select(&parts, &options.selection)?;
+    let results = target().join("gate/results");
+    let in_results = |error: io::Error| format!("{}: {error}", results.display());
+    let ledger = Ledger::new(results.clone(), subject(&parts, &checkout, &artifact), failed_seeds());
+
     if !options.only_lists {
         let _locks = lock_parts(&selected, &target().join("gate/locks"))?;
         artifact.unpack()?;
-        let commit = stdout("git", &["describe", "--always", "--dirty"]).unwrap_or_default();
-        let parts = parts::all(&artifact.directory)?;
-        ledger
-            .run(select(&parts, &options.selection)?, ISOLATION, commit.trim())
-            .map_err(|error| format!("{}: {error}", artifact.directory.display()))?;
-    }
 
-    println!();
-    for part in &selected {
-        println!("{:<50} {}", part.name, ledger.history(part));
-    }
-    let passed = names.iter().filter(|part| ledger.has_passed(part)).count();
-    println!(
-        "{passed} of all {} parts have passed; see {}/results",
-        names.len(),
-        artifact.directory.display()
-    );
-
-    match selected.iter().filter(|part| !ledger.has_passed(part)).count() {
-        open if open > 0 && !options.only_lists => {
-            Err(format!("{open} of the selected parts have not passed"))
+        let mut capacity = Capacity::of(processors());
+        if let Some(jobs) = options.jobs {
+            capacity.parts = jobs.get();
         }
-        _ => Ok(()),
+        ledger.run(&selected, capacity, ISOLATION).map_err(in_results)?;
     }
+
+    let open = summarise(&ledger, &parts, &selected).map_err(in_results)?;
+    println!("This build is {}. The logs are in {}", artifact.hash, results.display());
+    if open > 0 && !options.only_lists {
+        return Err(format!("{open} of the selected parts have not passed"));
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -170,5 +225,21 @@ mod tests {
         for part in &parts {
             assert_eq!(count(&[&part.name]), Ok(1), "{}", part.name);
         }
+    }
+
+    #[test]
+    fn each_stored_seed_belongs_to_a_random_part() {
+        all_parts(&root()).unwrap();
+
+        let failure = |part: &str| [seeds::Failure { part: part.into(), seed: 7, inputs: "any".into() }];
+        let with = |part| part::with_failed_seeds(parts::all(&root()).unwrap(), &failure(part));
+        let parts = with("soak/fenced").unwrap();
+        let selected = select(&parts, &["soak/fenced"]).unwrap();
+        assert_eq!(
+            selected.iter().map(|part| &part.name).collect::<Vec<_>>(),
+            ["soak/fenced", "soak/fenced/seed-7"]
+        );
+        assert!(with("source/seeds").is_err());
+        assert!(with("soak/renamed").is_err());
     }
 }

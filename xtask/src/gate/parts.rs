@@ -2,38 +2,14 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, UNIX_EPOCH};
 
-use super::ledger::Part;
-use crate::run::{root, stdout, target};
+use super::inputs::Inputs;
+use super::part::{Load, Part};
+use crate::run::{BACKGROUND_NICENESS, root, stdout, target};
 use crate::{scripts, soak, twin};
 
 /// The Debian releases that the packages are made for.
 const DEBIAN_SUITES: [&str; 2] = ["bookworm", "trixie"];
-
-/// A name, a time limit in minutes, and the arguments of `cargo xtask`.
-type Task = (&'static str, u64, &'static str);
-
-const OF_PROGRAM: &[Task] = &[
-    ("labs/upgrade", 40, "labs relevo/upgrade"),
-    ("labs/older-releases", 40, "labs relevo/older_releases"),
-    ("labs/remote", 90, "labs relevo/remote_suite"),
-];
-
-const OF_SOURCE_WITH_LABS: &[Task] = &[
-    ("source/ci", 90, "test --ci"),
-    ("source/knet", 40, "labs corosync/knet"),
-    ("source/hostile", 40, "labs corosync/hostile"),
-    ("source/starve", 20, "starve --seconds 20"),
-];
-
-const OF_SOURCE_WITHOUT_LABS: &[Task] = &[
-    ("source/seeds", 60, "sim --seeds 5000"),
-    ("source/search", 120, "sim search full"),
-    ("source/histories", 30, "sim histories 0 12"),
-    ("source/scheduler/listed", 45, "scheduler-oracle listed"),
-    ("source/fuzz", 60, "fuzz --seconds 10"),
-];
 
 /// The seeds of each generator that the scheduler's oracle gets.
 const ORACLE_SEEDS: u64 = 250;
@@ -41,23 +17,24 @@ const ORACLE_SEEDS: u64 = 250;
 /// The simulated clusters whose faults overlap with slow actions.
 const OVERLAP_SEEDS: u64 = 1_000;
 
-/// The limits only end a part that hangs. They allow for the builds and downloads that the first part of a group needs.
-fn part(name: String, limit_minutes: u64, command: Command) -> Part {
-    Part { lock: name.clone(), name, limit: Duration::from_secs(60 * limit_minutes), command }
-}
+const SIMULATOR: Inputs = Inputs { crates: &["cluster-sim"], paths: &[] };
 
-/// Makes a part share the lock of its innermost group.
-fn with_group_lock(mut part: Part) -> Part {
-    if let Some((group, _)) = part.name.rsplit_once('/') {
-        part.lock = group.into();
-    }
-    part
-}
-
-fn task(&(name, limit_minutes, arguments): &Task) -> Part {
+/// The command line of `cargo xtask` with these arguments.
+fn xtask(arguments: &str) -> Command {
     let mut command = Command::new("cargo");
     command.arg("xtask").args(arguments.split(' '));
-    part(name.into(), limit_minutes, command)
+    command
+}
+
+/// A part that runs in virtual time or on files, and can therefore leave the processors to the labs.
+fn in_background(name: &str, limit_minutes: u64, inputs: Inputs, command: &Command) -> Part {
+    let mut nice = Command::new("nice");
+    nice.args(["-n", BACKGROUND_NICENESS]).arg(command.get_program()).args(command.get_args());
+    Part::new(name, limit_minutes, Load::Computes, inputs, nice)
+}
+
+fn seed_option(seed: u64) -> Vec<String> {
+    vec![format!("--seed={seed}")]
 }
 
 /// The names of the scenario files in a directory, without their suffix.
@@ -72,97 +49,180 @@ fn scenarios(directory: &str, suffix: &str) -> Result<Vec<String>, String> {
     if names.is_empty() { Err(format!("{directory} has no scenarios")) } else { Ok(names) }
 }
 
-/// Each attempt has new seeds, which its log names.
-fn fresh_seed() -> u64 {
-    UNIX_EPOCH.elapsed().unwrap_or_default().as_secs()
+fn of_packages(repository: &Path) -> Result<Vec<Part>, String> {
+    const INPUTS: Inputs = Inputs::program_and(&[
+        "CHANGELOG.md",
+        "README.md",
+        "contrib",
+        "docs",
+        "packaging",
+        "tests/live",
+        "tests/packages",
+        "tests/released",
+    ]);
+
+    let checks = stdout("bash", &["tests/packages/check", "--list"])
+        .ok_or("tests/packages/check cannot list its parts")?;
+    let mut parts = Vec::new();
+    for suite in DEBIAN_SUITES {
+        for name in checks.split_whitespace() {
+            let mut check = Command::new("tests/packages/check");
+            check.env("SUITE", suite).arg(name).arg(repository).arg(target());
+            let name = format!("packages/{suite}/{name}");
+            parts.push(Part::new(&name, 45, Load::Waits, INPUTS, check).with_group_lock());
+        }
+    }
+    Ok(parts)
 }
 
-fn overlaps() -> Part {
-    let first = fresh_seed() * OVERLAP_SEEDS;
-    let mut simulator = Command::new("cargo");
-    simulator.args(["xtask", "sim", "overlaps", "all"]);
-    simulator.args([first, first + OVERLAP_SEEDS].map(|seed| seed.to_string()));
-    part("source/overlaps".into(), 60, simulator)
+fn of_labs(program: &Path) -> Vec<Part> {
+    const INPUTS: Inputs = Inputs {
+        crates: &["relevo", "live", "test-support"],
+        paths: &["crates/relevo/tests", "tests/live", "tests/released", "tests/suites"],
+    };
+    const BOOTH: Inputs = Inputs::program_and(&["docs/how-to/booth.md", "tests/booth", "tests/live"]);
+
+    let mut parts = Vec::new();
+    for (name, limit_minutes, arguments) in [
+        ("labs/upgrade", 40, "labs relevo/upgrade"),
+        ("labs/older-releases", 60, "labs relevo/older_releases"),
+        ("labs/remote", 90, "labs relevo/remote_suite"),
+    ] {
+        let mut command = xtask(arguments);
+        command.env("RELEVO_PROGRAM", program);
+        // These compile the tests and the earlier releases.
+        parts.push(Part::new(name, limit_minutes, Load::Computes, INPUTS, command).with_group_lock());
+    }
+
+    let mut booth = Command::new("python3");
+    booth.args(["-B", "-u", "tests/booth/run.py"]).arg(program).arg(target().join("booth"));
+    parts.push(Part::new("labs/booth", 30, Load::Waits, BOOTH, booth));
+    parts
+}
+
+fn of_soak(program: &Path, artifact: &Path) -> Vec<Part> {
+    const INPUTS: Inputs = Inputs::program_and(&["tests/live", "tests/soak"]);
+    let part = |name: &str, options: &[&str]| {
+        let mut runner = soak::runner();
+        runner.arg("--program").arg(program).arg("--out").arg(artifact.join("soak").join(name)).args(options);
+        Part::new(&format!("soak/{name}"), 45, Load::Waits, INPUTS, runner)
+    };
+
+    let mut parts = vec![part("self-test", &["--self-test"])];
+    parts.extend(soak::FULL_RUNS.iter().map(|(name, options)| part(name, options).with_seed(seed_option)));
+    parts
+}
+
+fn of_twin(program: &Path, artifact: &Path) -> Result<Vec<Part>, String> {
+    const INPUTS: Inputs = Inputs::program_and(&["tests/live", "tests/twin"]);
+
+    let mut parts = Vec::new();
+    for (number, name) in scenarios("tests/twin/scenarios", ".twin")?.iter().enumerate() {
+        let mut runner = twin::runner("check");
+        runner.arg("--relevo").arg(program).arg("--keep").arg(artifact.join("twin"));
+        runner.args(["--dir", &format!("/run/lab-gate-{}-{number}", std::process::id()), name]);
+        parts.push(Part::new(&format!("twin/{name}"), 15, Load::Waits, INPUTS, runner));
+    }
+    Ok(parts)
+}
+
+fn of_virtual_machines(repository: &Path) -> Result<Vec<Part>, String> {
+    const INPUTS: Inputs = Inputs::program_and(&["docs/how-to", "packaging", "tests/live", "tests/vm"]);
+
+    let mut parts = Vec::new();
+    for module in scenarios("tests/vm/runner/scenarios", ".py")? {
+        let name = module.replace('_', "-");
+        let mut runner = scripts::vm_runner();
+        runner.arg("--repository").arg(repository).arg(&name);
+        parts.push(Part::new(&format!("vm/{name}"), 90, Load::Computes, INPUTS, runner));
+    }
+    Ok(parts)
+}
+
+fn of_source_with_labs() -> Vec<Part> {
+    const RING: Inputs =
+        Inputs { crates: &["relevo", "live", "test-support"], paths: &["crates/corosync/corosync/tests"] };
+
+    [
+        ("source/ci", 90, Inputs::EVERYTHING, "test --ci"),
+        ("source/knet", 40, RING, "labs corosync/knet"),
+        ("source/hostile", 40, RING, "labs corosync/hostile"),
+        ("source/starve", 20, RING, "starve --seconds 20"),
+    ]
+    .map(|(name, limit_minutes, inputs, arguments)| {
+        Part::new(name, limit_minutes, Load::Alone, inputs, xtask(arguments)).with_group_lock()
+    })
+    .into()
+}
+
+fn of_simulator() -> Vec<Part> {
+    let range = |seed| [seed, seed + 1].map(|bound: u64| (bound * OVERLAP_SEEDS).to_string()).into();
+    vec![
+        in_background("source/seeds", 60, SIMULATOR, &xtask("sim --seeds 5000")),
+        in_background("source/search", 120, SIMULATOR, &xtask("sim search full")),
+        in_background("source/histories", 30, SIMULATOR, &xtask("sim histories 0 12")),
+        in_background("source/overlaps", 60, SIMULATOR, &xtask("sim overlaps all")).with_seed(range),
+    ]
 }
 
 /// The comparisons with Pacemaker's scheduler.
 fn of_scheduler() -> Vec<Part> {
-    let mut parts = Vec::new();
-    let first = fresh_seed();
-    for kind in ["incidents", "partitions"] {
-        let mut oracle = Command::new("cargo");
-        oracle.args(["xtask", "scheduler-oracle", "--safety", kind]);
-        oracle.args([first, first + ORACLE_SEEDS - 1].map(|seed| seed.to_string()));
-        parts.push(part(format!("source/scheduler/{kind}"), 45, oracle));
-    }
+    const INPUTS: Inputs = Inputs {
+        crates: &["scheduler-tests"],
+        paths: &["crates/testing/scheduler-tests", "tests/architectures", "tests/tools"],
+    };
+    const PAIRS: &str = r"^(unmanage|maintain |(standby|lose) n1$|disable \S+-clone|lose.*lose|revoke)";
 
-    for (name, options) in [
-        ("recoveries", &["--recoveries"][..]),
-        (
-            "pairs",
-            &["--pairs", r"^(unmanage|maintain |(standby|lose) n1$|disable \S+-clone|lose.*lose|revoke)"],
-        ),
-        ("walks", &["--walks", "30", "--minor", "20"]),
-    ] {
+    let oracle = |name: &str, arguments: &str| {
+        let command = xtask(&format!("scheduler-oracle {arguments}"));
+        in_background(&format!("source/scheduler/{name}"), 45, INPUTS, &command)
+    };
+    let architectures = |name: &str, options: &[&str]| {
         let mut runner = Command::new("tests/architectures/run.sh");
         runner.args(options);
-        parts.push(part(format!("source/scheduler/{name}"), 90, runner));
+        in_background(&format!("source/scheduler/{name}"), 90, INPUTS, &runner)
+    };
+    let range = |first| [first, first + ORACLE_SEEDS - 1].map(|seed: u64| seed.to_string()).into();
+
+    vec![
+        oracle("listed", "listed"),
+        oracle("incidents", "--safety incidents").with_seed(range),
+        oracle("partitions", "--safety partitions").with_seed(range),
+        architectures("recoveries", &["--recoveries"]),
+        architectures("pairs", &["--pairs", PAIRS]),
+        architectures("walks", &["--walks", "30", "--minor", "20"]).with_seed(seed_option),
+    ]
+}
+
+fn of_other_builds() -> Vec<Part> {
+    const FUZZER: Inputs = Inputs::program_and(&["crates/pacemaker/pacemaker-core/tests/recordings", "fuzz"]);
+    // The unit tests of all crates read samples from these directories.
+    const UNIT_TESTS: Inputs = Inputs { crates: &[], paths: &["contrib", "crates", "packaging", "tests"] };
+
+    let mut parts = vec![in_background("source/fuzz", 60, FUZZER, &xtask("fuzz --seconds 10"))];
+    for (name, inputs) in [("unit", UNIT_TESTS), ("failover", Inputs::program_and(&["tests/arm64"]))] {
+        let mut runner = Command::new("tests/arm64/run.sh");
+        runner.arg(name);
+        parts.push(in_background(&format!("source/arm64/{name}"), 120, inputs, &runner).with_group_lock());
     }
     parts
 }
 
+/// All parts except those of failed seeds. Long sequences come first, so that short parts can fill the time beside them.
 pub fn all(artifact: &Path) -> Result<Vec<Part>, String> {
     let program = artifact.join("root/usr/sbin/relevo");
     let repository = artifact.join("apt");
-    let mut parts = Vec::new();
 
-    let checks = stdout("bash", &["tests/packages/check", "--list"])
-        .ok_or("tests/packages/check cannot list its parts")?;
-    for suite in DEBIAN_SUITES {
-        for name in checks.split_whitespace() {
-            let mut check = Command::new("tests/packages/check");
-            check.env("SUITE", suite).arg(name).arg(&repository).arg(target());
-            parts.push(with_group_lock(part(format!("packages/{suite}/{name}"), 45, check)));
-        }
-    }
-
-    for mut part in OF_PROGRAM.iter().map(task) {
-        part.command.env("RELEVO_PROGRAM", &program);
-        parts.push(with_group_lock(part));
-    }
-    let mut booth = Command::new("python3");
-    booth.args(["-B", "-u", "tests/booth/run.py"]).arg(&program).arg(target().join("booth"));
-    parts.push(part("labs/booth".into(), 30, booth));
-
-    for name in scenarios("tests/twin/scenarios", ".twin")? {
-        let mut runner = twin::runner("check");
-        runner.arg("--relevo").arg(&program).arg("--keep").arg(artifact.join("twin"));
-        runner.args(["--dir", &format!("/run/lab-gate-{}", std::process::id()), &name]);
-        parts.push(part(format!("twin/{name}"), 15, runner));
-    }
-
-    for options in soak::FULL_RUNS {
-        let mut runner = soak::runner();
-        runner.arg("--program").arg(&program).arg("--out").arg(artifact.join("soak")).args(*options);
-        parts.push(part(format!("soak/{}", options.join(",").replace("--", "")), 45, runner));
-    }
-
-    for module in scenarios("tests/vm/runner/scenarios", ".py")? {
-        let name = module.replace('_', "-");
-        let mut runner = scripts::vm_runner();
-        runner.arg("--repository").arg(&repository).arg(&name);
-        parts.push(part(format!("vm/{name}"), 90, runner));
-    }
-
-    parts.extend(OF_SOURCE_WITH_LABS.iter().map(task).map(with_group_lock));
-    parts.extend(OF_SOURCE_WITHOUT_LABS.iter().map(task));
-    parts.push(overlaps());
-    parts.extend(of_scheduler());
-
-    for name in ["unit", "failover"] {
-        let mut runner = Command::new("tests/arm64/run.sh");
-        runner.arg(name);
-        parts.push(with_group_lock(part(format!("source/arm64/{name}"), 120, runner)));
-    }
-    Ok(parts)
+    let groups = [
+        of_packages(&repository)?,
+        of_labs(&program),
+        of_soak(&program, artifact),
+        of_twin(&program, artifact)?,
+        of_virtual_machines(&repository)?,
+        of_source_with_labs(),
+        of_simulator(),
+        of_scheduler(),
+        of_other_builds(),
+    ];
+    Ok(groups.into_iter().flatten().collect())
 }

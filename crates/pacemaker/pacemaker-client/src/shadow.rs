@@ -120,7 +120,7 @@ mod tests {
         let name = format!("test-{}", std::process::id());
         let path = file(&name);
         if !path.parent().is_some_and(Path::is_dir) {
-            // root's shadow CIBs are in Pacemaker's own directory.
+            test_support::skip!("needs {CLUSTER_DIR}, which has the shadow CIBs of root");
             return;
         }
         let content = Document::parse("<cib><configuration/></cib>").unwrap();

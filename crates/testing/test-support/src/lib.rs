@@ -85,6 +85,10 @@ pub fn captures() -> PathBuf {
 /// Pacemaker's scheduler regression suite, as a part of [`upstream_path`].
 pub const SCHEDULER_SUITE: &str = "pacemaker-scheduler-suite";
 
+/// All suites that are not in the repository.
+pub const UPSTREAM_SUITES: [&str; 5] =
+    [SCHEDULER_SUITE, "pacemaker-cli-suite", "pacemaker-fencing-suite", "pcs-suite", "crm-suite"];
+
 /// The location of a part of upstream's test data: under `$RELEVO_SHARED`, or else under `shared` next to the repository.
 /// The scheduler suite is taken from a Pacemaker checkout if `$RELEVO_PACEMAKER_SOURCE` names one.
 pub fn upstream_path(part: &str) -> PathBuf {
@@ -94,6 +98,14 @@ pub fn upstream_path(part: &str) -> PathBuf {
         return Path::new(&checkout).join("cts/scheduler").join(rest);
     }
     std::env::var_os("RELEVO_SHARED").map_or_else(|| repository().join("../shared"), PathBuf::from).join(part)
+}
+
+/// Whether this checkout has been given a place for a suite. A fresh clone has none, and so it lacks the suite by design.
+pub fn expects_suite(name: &str) -> bool {
+    let is_set = |variable| std::env::var_os(variable).is_some();
+    is_set("RELEVO_SHARED")
+        || upstream_path("").exists()
+        || (name == SCHEDULER_SUITE && is_set("RELEVO_PACEMAKER_SOURCE"))
 }
 
 /// [`upstream_path`] if it exists; otherwise the test is reported as skipped.
