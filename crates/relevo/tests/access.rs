@@ -107,7 +107,8 @@ fn a_reader_is_refused_at_every_entrance_that_needs_more() {
         c.run("nodo1", &format!("{files} relevo doctor --local")).1
     };
     assert!(certificate(29).contains("the certificate /run/cert.pem expires in 2"));
-    assert!(!certificate(32).contains("/run/cert.pem"));
+    let findings = certificate(32);
+    assert!(findings.contains('✓') && !findings.contains("/run/cert.pem"), "{findings}");
 }
 
 #[test]

@@ -161,7 +161,9 @@ fn a_replaced_cib_moves_nothing() {
     c.ok(&active, "cibadmin --replace --xml-file /run/before.xml");
     stays("the old copy is everybody's", &|c| c.run(&active, "cibadmin -Q").1.contains("admin_epoch=\"3\""));
     c.until("the version is that of who leads", |c| {
-        !c.run(&active, "cibadmin -Q").1.contains("1.1.24-saved")
+        let (status, cib) = c.run(&active, "cibadmin -Q");
+        status == 0
+            && !cib.contains("1.1.24-saved")
             && c.run(&active, "crm_mon -1").1.contains("version 2.1.5-")
     });
     assert_address_stayed(&c, &active);

@@ -356,7 +356,7 @@ fn booth_is_configured_and_queried() {
     assert!(text.contains("gold") && !text.contains("old\t\n") && !text.contains("\nold"), "{text}");
     let text = call(&c, "booth.ticket_cleanup", r#"{"ticket_name": "gold"}"#);
     assert!(text.contains("Changing state of ticket 'gold' to standby"), "{text}");
-    assert!(!c.run("nodo1", "crm_ticket --info").1.contains("gold"));
+    assert!(!c.ok("nodo1", "crm_ticket --info").contains("gold"));
     c.ok("nodo1", "pcs booth restart");
     c.ok("nodo1", "pcs booth remove");
 }

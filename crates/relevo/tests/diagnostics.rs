@@ -53,7 +53,8 @@ fn mistakes_during_setup_are_named() {
         c.run("nodo1", "relevo events").1.contains("batch-limit=77")
     });
     c.ok("nodo1", "pcs cluster destroy --all --force");
-    assert!(!c.run("nodo1", "relevo events").1.contains("batch-limit=77"));
+    let (_, events) = c.run("nodo1", "relevo events");
+    assert!(events.contains("the event log is empty") && !events.contains("batch-limit=77"), "{events}");
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn one_node_reports_the_problems_of_the_others() {
     );
     assert_eq!(other("cluster services are not enabled at boot"), Some(1));
     assert_eq!(other("its /etc/corosync/corosync.conf differs from the local one"), Some(1));
-    assert!(!c.run("nodo1", "relevo doctor --local").1.contains("✗ nodo2"));
+    assert!(!c.diagnosis("--local").contains("✗ nodo2"));
 
     c.lab.cut("nodo2").unwrap();
     assert_eq!(other("pcsd is not responding"), Some(1));

@@ -508,7 +508,7 @@ fn real_agents_fence() {
     let text = c.run("nodo1", "relevo doctor").1;
     assert!(text.contains("none named nodo9"), "{text}");
     c.ok("nodo1", &format!("{map} --wait=30"));
-    assert!(!c.run("nodo1", "relevo doctor").1.contains("none named"));
+    assert!(!c.diagnosis("").contains("none named"));
     c.ok(&other, &format!("pcs stonith fence {active}.example.com"));
     let pulls = c.lab.strips().unwrap();
     assert!(

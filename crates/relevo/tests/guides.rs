@@ -121,6 +121,7 @@ fn a_newly_installed_host_says_how_to_create_a_cluster() {
     }
 
     let (_, text) = c.run("nodo1", "relevo events");
+    assert!(text.contains("the event log is empty"), "{text}");
     assert!(!text.contains("pcs cluster start"), "there is nothing to start: {text}");
     c.ok("nodo1", "relevo lab tour --help | grep -e --stay");
 }

@@ -114,7 +114,7 @@ fn a_newer_cib_does_not_eject_an_older_pacemaker() {
         c.everywhere("cat /var/log/pacemaker/pacemaker.log")
             .contains("join request from nodo2.example.com: its Pacemaker")
     });
-    assert!(!c.status().contains("nodo2.example.com nodo3.example.com ]"), "{}", c.status());
+    assert!(!c.ok("nodo1", "crm_mon -1").contains("nodo2.example.com nodo3.example.com ]"), "{}", c.status());
     c.ok("nodo2", "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done");
 }
 

@@ -51,7 +51,7 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
     let log = c.ok("nodo1", "cat /var/log/pacemaker/pacemaker.log");
     assert!(!said.contains("not a cluster node") && !log.contains("not a cluster node"), "{said}{log}");
     c.ok("nodo1", "pcs stonith delete some && pcs constraint location app prefers nodo2.example.com=10");
-    assert!(!shows(&c, "relevo doctor", "cannot be fenced"));
+    assert!(!c.diagnosis("").contains("cannot be fenced"));
     assert!(shows(&c, "relevo failover-time remote1", "fencing of remote1"));
     let forecast = c.ok("nodo1", "relevo what-if --node-down remote1");
     assert!(forecast.contains("nodo2.example.com") && forecast.contains("enc"), "{forecast}");
@@ -69,7 +69,7 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
     c.until("the resource has moved", |c| shows(c, "crm_resource --locate -r app", "nodo2"));
     assert_eq!(c.ok("nodo1", "pcs stonith history").matches("reboot of").count(), 1);
     c.ok("nodo1", "pcs cluster node remove-remote remote1");
-    assert!(!shows(&c, "crm_mon -1 --inactive --exclude=fencing", "remote1"), "{}", c.state());
+    assert!(!c.ok("nodo1", "crm_mon -1 --inactive --exclude=fencing").contains("remote1"), "{}", c.state());
 }
 
 #[test]
@@ -102,12 +102,12 @@ fn unauthenticated_and_broken_peers_do_not_disturb_a_remote_node() {
         findings.contains("✓ a cluster is connected") && !findings.contains("cluster setup"),
         "{findings}"
     );
-    assert!(!c.run("nodo1", "relevo doctor --local").1.contains("missing programs"));
+    assert!(!c.diagnosis("--local").contains("missing programs"));
     // As upstream, a node counts as online while its connection is starting.
     c.until("only remote1 is online", |c| {
         c.ok("remote1", "crm_mon -1").contains("RemoteOnline: [ remote1 ]")
     });
-    assert!(!shows(&c, "crm_mon -1", "remote1 2s"), "{}", c.state());
+    assert!(!c.ok("nodo1", "crm_mon -1").contains("remote1 2s"), "{}", c.state());
     c.ok("nodo2", "relevo doctor --resources && rm /etc/pacemaker/authkey /etc/corosync/authkey");
     let (_, findings) = c.run("nodo2", "relevo doctor --resources");
     assert!(findings.contains("cannot use Pacemaker Remote"), "{findings}");
@@ -139,7 +139,7 @@ fn sbd_watches_a_remote_node_while_the_cluster_relies_on_it() {
     c.ok("remote1", "printf 'SBD_OPTS=\"-n remote1\"\\nSBD_WATCHDOG_TIMEOUT=8\\n' >/etc/default/sbd");
     c.until("sbd is answered", is_watched);
     c.until("the objection is gone", |c| !objects(c, "relevo-no-watchdog"));
-    assert!(!c.run("remote1", "crmadmin --pacemakerd --quiet").1.contains("running"));
+    assert!(!c.ok("remote1", "crmadmin --pacemakerd --quiet").contains("running"));
     c.ok("nodo1", "pcs node maintenance remote1");
     c.until("the watch has ended", |c| !is_watched(c));
     assert!(objects(&c, "maintenance mode"), "the cluster must know before the watch ends");

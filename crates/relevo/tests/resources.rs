@@ -446,7 +446,7 @@ fn not_every_bad_result_is_a_failure() {
         "lax ocf:heartbeat:odd --no-default-ops op start on-fail=ignore monitor interval=60s enabled=false",
     );
     assert!(
-        c.status().contains("lax start on nodo1") && !c.status().contains("fail-count"),
+        c.status().contains("lax start on nodo1") && !c.ok("nodo1", "crm_mon -1rf").contains("fail-count"),
         "{}",
         c.status()
     );
@@ -459,7 +459,7 @@ fn not_every_bad_result_is_a_failure() {
     c.ok("nodo1", "pcs node standby nodo1.example.com");
     c.until("all has left", |_| !runs("nodo1", "both") && runs("nodo2", "weak"));
     c.ok("nodo1", "pcs status wait");
-    assert!(!c.status().contains("fail-count"), "{}", c.status());
+    assert!(!c.ok("nodo1", "crm_mon -1rf").contains("fail-count"), "{}", c.status());
 
     // Instances that got a pre-start notification also get the post-start one, even after a failure.
     c.ok("nodo2", "rm /run/told");

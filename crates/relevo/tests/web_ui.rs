@@ -160,7 +160,7 @@ fn history_and_logs_disclose_nothing_that_acls_hide() {
         let line = format!(
             "curl -skL -c /run/{user}.jar -b /run/{user}.jar {more} 'https://nodo1.example.com:2224/{path}'"
         );
-        c.run("host", &line).1
+        c.ok("host", &line)
     };
     for (user, password) in [("hacluster", PASSWORD), ("ana", "pw"), ("eva", "pw")] {
         ask(user, &format!("-d username={user} -d password={password}"), "login");

@@ -22,6 +22,11 @@ fn flows(kinds: &str, links: usize, totem: &str, largest: usize) {
 
 const MEGABYTE: usize = 1 << 20;
 
+fn has_all_links(ring: &Ring) -> bool {
+    let mut states = ring.nodes().map(|node| ring.tool(node, "corosync-cfgtool", "-s"));
+    states.all(|links| links.contains("LINK ID") && !links.contains("disconnected"))
+}
+
 #[test]
 fn mixed_rings_form() {
     for kinds in ["oo", "od", "do", "ood", "ddo", "odo", "ododo", "ddddo"] {
@@ -83,9 +88,7 @@ fn survives_a_cut(kinds: &str, mode: &str, totem: &str, settle: Duration) {
     ring.set_cable(1, 0, false);
     ring.until("the cut is noticed", |ring| ring.tool(1, "corosync-cfgtool", "-s").contains("disconnected"));
     ring.set_cable(1, 0, true);
-    ring.until("the link is back", |ring| {
-        ring.nodes().all(|node| !ring.tool(node, "corosync-cfgtool", "-s").contains("disconnected"))
-    });
+    ring.until("the link is back", has_all_links);
     load.end(&ring);
 }
 
@@ -180,7 +183,8 @@ fn keys_and_links_change_while_messages_flow() {
             status.contains("LINK ID 1") && !status.contains("disconnected")
         });
         reload(&mut ring, at, |ring| ring.links = 1);
-        assert!(!ring.tool(1, "corosync-cfgtool", "-s").contains("LINK ID 1"));
+        let links = ring.tool(1, "corosync-cfgtool", "-s");
+        assert!(links.contains("LINK ID 0") && !links.contains("LINK ID 1"), "{links}");
     }
 }
 
@@ -256,9 +260,7 @@ const OURS_ONLY: [&str; 2] = [".rx_refused_packets", ".rx_repeated_packets"];
 fn the_status_tools_agree() {
     let Some(mut ring) = Ring::new("od", 2, " secauth: on") else { return };
     ring.up();
-    ring.until("all links are up", |ring| {
-        ring.nodes().all(|node| !ring.tool(node, "corosync-cfgtool", "-s").contains("disconnected"))
-    });
+    ring.until("all links are up", has_all_links);
     std::thread::sleep(Duration::from_secs(1));
     for node in ring.nodes() {
         for args in ["-s", "-n", "-s -b", "-a 1", "-a 2"] {

@@ -186,6 +186,13 @@ impl Cluster {
         self.run("nodo1", "crm_mon -1rf").1
     }
 
+    /// The output of `relevo doctor`, which may have found problems but must have run its checks.
+    pub fn diagnosis(&self, options: &str) -> String {
+        let (status, text) = self.run("nodo1", &format!("relevo doctor {options}"));
+        assert!(matches!(status, 0 | 1) && text.contains('✓'), "relevo doctor {options}: {status}\n{text}");
+        text
+    }
+
     /// Runs a command that must fail with this message and change nothing.
     pub fn refused(&self, line: &str, words: &str) {
         let before = self.ok("nodo1", "cibadmin -Q -o configuration");
