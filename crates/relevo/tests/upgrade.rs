@@ -51,6 +51,13 @@ const SAME_STATUS: &[&str] = &[
     "relevo notify test nothing",
 ];
 
+/// The announced changes to what commands write, since the newest release: the end of an id, its former value and its new one.
+const NEW_VALUES: &[(&str, &str, &str)] = &[
+    // The hold time of a new virtual IP's link is that of the automatic timeout. `rise` counts intervals of that length.
+    ("-link-instance_attributes-interval_ms", "500", "2500"),
+    ("-link-instance_attributes-rise", "5", "2"),
+];
+
 struct Release {
     program: PathBuf,
     /// 0.1.0 has no hooks and another layout, and accepts endpoints and URLs that 0.2.0 does not.
@@ -334,6 +341,19 @@ fn written_configurations(program: &Path) -> Option<Vec<String>> {
     Some(configurations)
 }
 
+fn with_new_values(configuration: &str) -> String {
+    let mut updated = String::new();
+    for line in configuration.split_inclusive('\n') {
+        match NEW_VALUES.iter().find(|(id, ..)| line.contains(&format!("{id}\""))) {
+            Some((_, former, new)) => {
+                updated += &line.replace(&format!("value=\"{former}\""), &format!("value=\"{new}\""));
+            }
+            None => updated += line,
+        }
+    }
+    updated
+}
+
 #[test]
 fn from_the_newest_release() {
     upgrade_from(newest_release());
@@ -352,6 +372,7 @@ fn recorded_commands_write_the_same_cib() {
         "each command changes the CIB"
     );
     for ((command, former), present) in COMMANDS.lines().zip(former).zip(present) {
+        let former = with_new_values(&former);
         assert!(former == present, "{command}\n{}", base::diff::unified(&former, &present, 2));
     }
 }
