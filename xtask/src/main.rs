@@ -32,8 +32,9 @@ cargo xtask COMMAND
   test [--quick]              the shorter tests that need only Relevo; --quick omits the labs
   test --ci | --install       what CI runs: also linters, more seeds, all labs, upgrades and comparisons with upstream.
                               --install first installs what they need (root, Debian 12)
-  test --full [--install] [--artifact DIRECTORY] [--list] [PART…]
-                              the release gate: tests the shipped packages, and resumes where it stopped (needs root)
+  test --full [--install] [--artifact DIRECTORY] [--jobs N] [--list] [PART…]
+                              the release gate: tests the shipped packages, resumes where it stopped, and repeats
+                              only what a change can affect (needs root)
   lint                        check the Python, shell and JavaScript files
   labs [NAME…]                only lab tests, several at once: corosync/votes relevo/ring …
   twin check [--on MODE] [NAME…] | record NAME… | generate DIRECTORY SEED [COUNT]
@@ -52,6 +53,8 @@ cargo xtask COMMAND
                               under random faults, nothing runs twice and the cluster recovers (needs root; tests/soak)
   bench failover|cli|page|quorum-device|remotes|ring|scheduler|vip|vip-instances|all [--program PATH]
                               compare with upstream, side by side (all but scheduler need root)
+  bench outages [--program PATH] [--jobs N] [--rounds N] [--help] | outages --from FILE…
+                              what clients notice of a node's outage, beside keepalived (needs root; tests/outages)
 ";
 
 fn main() -> ExitCode {
