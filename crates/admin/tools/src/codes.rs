@@ -26,7 +26,7 @@ const TOOL: Tool = Tool {
 /// Number, name, meaning.
 type Code = (i32, &'static str, &'static str);
 
-/// Exit statuses of tools. (crm/common/results.h)
+/// Exit statuses of tools, with the names and texts that `crm_error` prints.
 const EXIT: &[Code] = &[
     (0, "CRM_EX_OK", "OK"),
     (1, "CRM_EX_ERROR", "Error occurred"),

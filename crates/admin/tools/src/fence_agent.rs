@@ -1,5 +1,4 @@
 //! Lists fence agents, reads their metadata and validates their options. Nothing here fences, and no cluster is needed.
-//! (Pacemaker `lib/fencing/st_rhcs.c`.)
 
 use std::time::{Duration, Instant};
 

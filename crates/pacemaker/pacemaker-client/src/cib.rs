@@ -17,7 +17,7 @@ use crate::place::Place;
 use crate::remote_cib::RemoteCib;
 use crate::shadow;
 
-/// Timeout of one call (upstream: PCMK__IPC_TIMEOUT).
+/// How long a call waits for its reply.
 const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A change request.

@@ -328,7 +328,7 @@ impl Controller {
     }
 }
 
-/// A message in the daemons' common form (Pacemaker `lib/common/messages.c`).
+/// A request in the form that the controller and `pacemakerd` accept.
 pub(crate) fn request(
     task: &str,
     data: Option<&Document>,

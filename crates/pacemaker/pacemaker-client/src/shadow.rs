@@ -87,7 +87,8 @@ pub fn commit(name: &str, target: &mut Cib, everything: bool) -> Result<(), Erro
     target.change(&change).map(|_| ())
 }
 
-/// This user's shadow CIB directory (upstream: `get_shadow_file`).
+/// This user's shadow CIB directory. The environment overrides it. Otherwise root and the cluster user share one, and other
+/// users have `~/.cib`, or the temporary directory if that cannot be created.
 fn dir() -> PathBuf {
     if let Some(dir) = std::env::var_os(DIR) {
         return dir.into();

@@ -1,4 +1,4 @@
-//! Client for the fencer: devices, levels, fencing and history (upstream: `lib/fencing/st_client.c`).
+//! Client for the fencer: devices, levels, fencing and history.
 
 mod outcome;
 
