@@ -2,12 +2,38 @@
 //! correlate. The DC receives every node's time when it compares the copies of the CIB.
 
 use pacemaker_wire::own::cib::TIME;
-use xml::Element;
+use xml::{Document, Element};
 
 use crate::shared::Shared;
 
 /// Smaller differences are ignored, in s: replies take time, and times are whole seconds.
 const DIFFERENCE_S: i64 = 3;
+/// A slower reply is ignored, in ms. It may have waited in a broken ring, and would make its sender's clock seem behind.
+const REPLY_MAX_MS: u64 = 2_000;
+
+/// The DC's latest request to compare the copies of the CIB.
+#[derive(Debug, Default)]
+pub(crate) struct ClockQuestion {
+    id: Option<String>,
+    asked_ms: u64,
+}
+
+impl ClockQuestion {
+    pub fn new(ping: Element<'_>, now_ms: u64) -> ClockQuestion {
+        ClockQuestion { id: ping_id(ping).map(str::to_string), asked_ms: now_ms }
+    }
+
+    /// Handles a node's reply: records its clock offset, if any, in a node attribute.
+    pub fn note_reply(&self, shared: &mut Shared, from: &str, message: Element<'_>) -> Option<NewOffset> {
+        let theirs_s = TIME.read(message)?;
+        let is_prompt = ping_id(message) == self.id.as_deref()
+            && shared.now.ms.saturating_sub(self.asked_ms) <= REPLY_MAX_MS;
+        if !is_answer(message) || !is_prompt || !shared.controller.is_dc() {
+            return None;
+        }
+        set_clock(shared, from, theirs_s.saturating_sub(shared.now.wall_s))
+    }
+}
 
 /// A change of a node's [`base::CLOCK_ATTRIBUTE`].
 pub(crate) struct NewOffset {
@@ -16,16 +42,10 @@ pub(crate) struct NewOffset {
 }
 
 /// Adds this node's time to an outgoing reply to the CIB comparison.
-pub(crate) fn date_answer(shared: &Shared, message: &mut xml::Document) {
+pub(crate) fn date_answer(shared: &Shared, message: &mut Document) {
     if is_answer(message.root_element()) {
         TIME.write(message, &shared.now.wall_s);
     }
-}
-
-/// Handles a node's reply: records its clock offset, if any, in a node attribute.
-pub(crate) fn note_clock(shared: &mut Shared, from: &str, message: Element<'_>) -> Option<NewOffset> {
-    let theirs = TIME.read(message).filter(|_| is_answer(message) && shared.controller.is_dc());
-    set_clock(shared, from, theirs?.saturating_sub(shared.now.wall_s))
 }
 
 /// Removes the DC's own clock offset, which an earlier DC may have set.
@@ -57,6 +77,10 @@ fn set_clock(shared: &mut Shared, node: &str, ahead_s: i64) -> Option<NewOffset>
         shared.log.notice("pacemaker-controld", &text);
     }
     Some(NewOffset { node: node.to_string(), ahead_s })
+}
+
+fn ping_id(message: Element<'_>) -> Option<&str> {
+    message.descendants().find_map(|part| part.attr("cib_ping_id"))
 }
 
 fn is_answer(message: Element<'_>) -> bool {

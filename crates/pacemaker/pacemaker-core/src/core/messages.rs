@@ -9,7 +9,7 @@ use pacemaker_wire::own::controller::{SELF_FENCE, SUPERVISOR_RESTARTED};
 use xml::{Document, Element};
 
 use crate::cib_sync::loses_attributes;
-use crate::clock_skew::NewOffset;
+use crate::clock_skew::{ClockQuestion, NewOffset};
 use crate::core::Pacemaker;
 use crate::history::History;
 use crate::output::{Group, Output};
@@ -38,7 +38,7 @@ impl Pacemaker {
             self.cib_event(&message, event);
         }
         self.restart.receive_status_offer(&mut self.shared, node, &message);
-        if let Some(offset) = clock_skew::note_clock(&mut self.shared, from, message.root_element()) {
+        if let Some(offset) = self.clock_question.note_reply(&mut self.shared, from, message.root_element()) {
             self.publish_offset(&offset);
         }
         history::restore_history(&mut self.shared, &message);
@@ -127,6 +127,7 @@ impl Pacemaker {
                 self.publish_offset(&offset);
             }
             let ping = self.shared.cib.ping();
+            self.clock_question = ClockQuestion::new(ping.root_element(), self.shared.now.ms);
             self.shared.outbox.send(Group::Cib, None, ping.to_text());
         }
     }

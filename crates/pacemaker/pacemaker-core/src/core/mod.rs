@@ -21,6 +21,7 @@ use crate::alerts::Alerts;
 use crate::attrd::{Attrd, wiring};
 use crate::cib_sync::Durability;
 use crate::clients::{Clients, Request};
+use crate::clock_skew::ClockQuestion;
 use crate::corosync_loss::CorosyncLoss;
 use crate::fence::Fences;
 use crate::lrm::Operations;
@@ -88,6 +89,7 @@ pub struct Pacemaker {
     fences: Fences,
     operations: Operations,
     durability: Durability,
+    clock_question: ClockQuestion,
     local_options: LocalOptions,
     short_timeouts: ShortTimeouts,
     restart: Restart,
@@ -157,6 +159,7 @@ impl Pacemaker {
             fences: Fences::new(&shared.identity, &shared.config),
             operations: Operations::new(shared.config.agents),
             durability: Durability::default(),
+            clock_question: ClockQuestion::default(),
             local_options: LocalOptions::default(),
             short_timeouts: ShortTimeouts::default(),
             restart: Restart::default(),

@@ -1,6 +1,7 @@
 //! The controller and the executor of whole clusters. Expectations are upstream's behaviour; `tests/twin` checks most of
 //! them on live nodes too.
 
+mod clocks;
 mod cluster;
 mod evidence;
 mod mixed;
