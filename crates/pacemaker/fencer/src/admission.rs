@@ -2,6 +2,7 @@
 
 use base::OpStatus;
 use pacemaker_wire::fencing::{call_options, delay_s, number, owned, seconds, with_attr};
+use pacemaker_wire::own::fencer::INCARNATION;
 use xml::Element;
 
 use crate::completion::MANUAL_DELEGATE;
@@ -37,6 +38,7 @@ impl Operation {
             total_timeout_s: 0,
             delay_s: delay_s(message),
             created_ms: now.ms,
+            incarnation: None,
             completed: (0, 0),
             ended_ms: None,
             outcome: Outcome::new(OpStatus::Pending, exit::OK, None),
@@ -89,8 +91,11 @@ impl Fencer {
     pub(crate) fn learn_operation(&mut self, now: Now, id: &str, result: Element<'_>) {
         let Some(part) = with_attr(result, "st_target") else { return };
         let mut op = self.foreign_operation(now, id.to_string(), part, part);
-        if op.delegate.as_deref() != Some(MANUAL_DELEGATE) {
-            // The query was sent before this node joined, so the target may have restarted since.
+
+        // The query was sent before this node joined, so the target may have restarted since. A confirmation has no query. It
+        // counts as of now, so that it ends every wait, and only its target asks which incarnation was meant.
+        let is_confirmation = op.delegate.as_deref() == Some(MANUAL_DELEGATE);
+        if !is_confirmation || (self.is_own(&op.target) && INCARNATION.is_in(result)) {
             op.created_ms = 0;
         }
         self.admit(op);
@@ -107,6 +112,7 @@ impl Fencer {
         op.id = self.rng.uuid();
         op.originator = self.config.name.clone();
         op.is_ours = true;
+        op.incarnation = self.incarnation_of(target);
         op
     }
 

@@ -1,7 +1,7 @@
 //! Completion of a fencing operation: the coordinator broadcasts the result, and each node notifies its clients.
 
 use pacemaker_wire::fencing::{set, with_attr};
-use pacemaker_wire::own::fencer::AGE;
+use pacemaker_wire::own::fencer::{AGE, INCARNATION};
 use xml::{Document, Element};
 
 use crate::core::{Conclusion, Fencer, Level, Now, Output};
@@ -20,6 +20,10 @@ impl Fencer {
         self.enter_phase(op, Phase::Requested);
         op.state = if outcome.is_success() { State::Done } else { State::Failed };
         op.outcome = outcome;
+
+        // The target may have been running at the request, and have made itself known only since.
+        let running = self.ids_of(&op.target).find_map(|id| self.incarnations.started_by(id, op.created_ms));
+        op.incarnation = running.or(op.incarnation);
         self.broadcast(op);
     }
 
@@ -39,6 +43,10 @@ impl Fencer {
         {
             message.set_attr(root, name, value);
         }
+        if let Some(incarnation) = op.incarnation {
+            INCARNATION.write(&mut message, &incarnation);
+        }
+        // Without the age, a target of release 0.4.0 that has missed the request would stay in the cluster.
         if op.created_ms > 0 {
             AGE.write(&mut message, &self.now_ms.saturating_sub(op.created_ms));
         }
@@ -70,12 +78,6 @@ impl Fencer {
         }
 
         let Some(op) = self.operations.get_mut(&id) else { return };
-        // A node that has missed the request, such as its target, must know whether the target has restarted since.
-        if op.created_ms == 0
-            && let Some(age_ms) = AGE.read(message)
-        {
-            op.created_ms = now.ms.saturating_sub(age_ms);
-        }
 
         // A second result could be taken for the fencing of a later incarnation.
         if op.is_told {
@@ -90,6 +92,7 @@ impl Fencer {
 
         let is_ours = op.is_ours;
         if is_final {
+            op.incarnation = INCARNATION.read(message);
             let delegate = with_attr(message, "st_delegate").and_then(|part| part.attr("st_delegate"));
             // A node that acted on a target's own request broadcasts the result in its own name.
             let delegate = delegate.or((message.attr("t") == Some("stonith-ng")).then_some(from));
@@ -152,7 +155,24 @@ impl Fencer {
             return false;
         }
         // A node that boots before the result arrives was really fenced, and must not report a working device as faulty.
-        op.created_ms > 0 && !self.has_come_since(&op.target, op.created_ms)
+        op.created_ms > 0 || op.incarnation == Some(self.incarnation)
+    }
+
+    /// Whether the target has restarted since the request.
+    fn is_outdated(&self, op: &Operation) -> bool {
+        if op.created_ms > 0 {
+            return self.has_restarted_since(&op.target, op.created_ms);
+        }
+        if let Some((named, latest)) = op.incarnation.zip(self.incarnation_of(&op.target)) {
+            return named != latest;
+        }
+
+        // This node has missed the request, and the result names no incarnation. If it was with the coordinator before, it
+        // must assume that it was only cut off.
+        if self.is_own(&op.target) {
+            return !self.ids_of(&op.originator).any(|id| self.incarnations.has_returned(id));
+        }
+        self.has_restarted_since(&op.target, 0)
     }
 
     fn tell_clients(&mut self, op: &Operation) {
@@ -178,7 +198,8 @@ impl Fencer {
             delegate: op.delegate.clone(),
             originator: op.originator.clone(),
             client_name: op.client_name.clone(),
-            is_outdated: self.has_restarted_since(&op.target, op.created_ms),
+            is_outdated: self.is_outdated(op),
+            is_survived: self.has_survived(op),
         }));
     }
 

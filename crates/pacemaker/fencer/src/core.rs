@@ -32,7 +32,7 @@ pub struct Config {
     pub pid: u32,
     /// Ids and names of the configured nodes.
     pub nodes: Vec<(NodeId, String)>,
-    /// Seed for ids and random delays.
+    /// Seed for ids and random delays. It must differ in each run, because it also identifies the incarnation.
     pub seed: u64,
 }
 
@@ -85,6 +85,8 @@ pub struct Conclusion {
     pub client_name: String,
     /// The target has restarted since the request, so the result may not apply to its current incarnation.
     pub is_outdated: bool,
+    /// The target is this node, and its fencer has certainly run since before the device acted.
+    pub is_survived: bool,
 }
 
 /// A fencing operation that has not ended, and who asked for it.
@@ -131,7 +133,9 @@ pub struct Fencer {
     pub(crate) names: BTreeMap<NodeId, String>,
     /// Nodes with a fencer.
     pub(crate) members: BTreeSet<NodeId>,
-    incarnations: Incarnations,
+    /// The id of this run of the fencer.
+    pub(crate) incarnation: u64,
+    pub(crate) incarnations: Incarnations,
     /// When this fencer joined the others for the first time, in ms.
     born_ms: Option<u64>,
     /// This node has no connection to Corosync any more.
@@ -165,6 +169,8 @@ impl Fencer {
         let names = named.cloned().chain([(config.id, config.name.clone())]).collect();
         Fencer {
             rng: Rng::new(config.seed),
+            // A generator of its own keeps the ids of operations as they are in the recordings of earlier releases.
+            incarnation: Rng::new(!config.seed).next(),
             names,
             config,
             members: BTreeSet::new(),
@@ -234,7 +240,7 @@ impl Fencer {
         if ids.iter().any(|id| !had.contains(id)) {
             self.peers_joined(now);
             let born_ms = *self.born_ms.get_or_insert(now.ms);
-            self.send(None, incarnations::greeting(now.ms.saturating_sub(born_ms)));
+            self.send(None, incarnations::greeting(self.incarnation, now.ms.saturating_sub(born_ms)));
             // Each node broadcasts its history; nodes that know more reply.
             if !is_first || ids.len() > 1 {
                 self.share_history();
@@ -258,7 +264,9 @@ impl Fencer {
         }
         let root = message.root_element();
         match FromPeer::decode(root) {
-            FromPeer::Greeting { age_ms } => self.incarnations.greeted(id, now.ms, age_ms),
+            FromPeer::Greeting { incarnation, age_ms } => {
+                self.incarnations.greeted(id, now.ms, incarnation, age_ms)
+            }
             FromPeer::Offers { operation, offers } => self.handle_offers(now, name, &operation, offers),
             FromPeer::Result { operation, is_final } => {
                 self.handle_result(now, name, operation, is_final, root)
@@ -384,7 +392,7 @@ impl Fencer {
         self.names.get(&id).is_some_and(|name| name.eq_ignore_ascii_case(node))
     }
 
-    fn ids_of(&self, node: &str) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn ids_of(&self, node: &str) -> impl Iterator<Item = NodeId> {
         self.names.iter().filter(move |(_, name)| name.eq_ignore_ascii_case(node)).map(|(id, _)| *id)
     }
 
@@ -412,6 +420,14 @@ impl Fencer {
     /// Whether a node has joined since the given time.
     pub fn has_come_since(&self, node: &str, ms: u64) -> bool {
         self.ids_of(node).any(|id| self.incarnations.has_come_since(id, ms))
+    }
+
+    /// The latest incarnation of a node that this fencer knows.
+    pub fn incarnation_of(&self, node: &str) -> Option<u64> {
+        if self.is_own(node) {
+            return Some(self.incarnation);
+        }
+        self.ids_of(node).find_map(|id| self.incarnations.latest(id))
     }
 
     /// Whether a node's daemons have restarted since this time. A stalled or partitioned node that merely rejoins is still

@@ -69,7 +69,10 @@ pub struct Operation {
     pub total_timeout_s: i64,
     /// The client's requested delay; -1 disables all delays.
     pub delay_s: i64,
+    /// When this node received the request or its query; 0 if it has missed them.
     pub created_ms: u64,
+    /// The incarnation of the target at the request, if the coordinator knows it.
+    pub incarnation: Option<u64>,
     /// Completion time, in seconds and nanoseconds since the epoch.
     pub completed: (i64, u32),
     /// Monotonic completion time in ms, if known.

@@ -5,6 +5,7 @@
 mod calls;
 mod common;
 mod fencing;
+mod incarnations;
 mod membership;
 mod metadata;
 mod unfencing;

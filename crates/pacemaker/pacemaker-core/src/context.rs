@@ -9,6 +9,7 @@ use xml::Document;
 use crate::clients::{Clients, Request};
 use crate::core::{Identity, Now};
 use crate::output::{Log, Output};
+use crate::start_params::Started;
 
 pub(crate) struct Context<'a> {
     pub now: Now,
@@ -17,6 +18,8 @@ pub(crate) struct Context<'a> {
     pub env: Env<'a>,
     pub controller: &'a mut Controller,
     pub executor: &'a mut Executor,
+    /// The resources that may be active on this node.
+    pub started: &'a Started,
     pub clients: &'a mut Clients,
     pub log: &'a mut Log,
     pub effects: Vec<Effect>,

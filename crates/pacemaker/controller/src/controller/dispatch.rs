@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use base::Task;
+use base::{NodeId, Task};
 use xml::{Document, Element};
 
 use super::Controller;
@@ -203,6 +203,14 @@ impl Controller {
             self.transitions.set_attribute(&mut self.cx, env, node, UNFENCED, "0".into());
             self.request_transition(&format!("{node} must be unfenced again"));
             self.progress(env);
+        }
+    }
+
+    /// Call when a node's fencer announces a new incarnation. A result that has waited in the ring can arrive between the
+    /// node's return and that announcement, and must not remain as evidence for the node that is now running.
+    pub fn handle_new_incarnation(&mut self, env: &Env<'_>, id: NodeId) {
+        if self.cx.peers.is_running(id) && self.cx.account.evidence(id).is_some_and(Evidence::is_fencing) {
+            self.cx.account.note_arrival(id, env.now_ms);
         }
     }
 

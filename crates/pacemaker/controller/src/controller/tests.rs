@@ -98,6 +98,22 @@ fn a_node_joins_an_upstream_dc_again_after_the_late_result_of_its_own_fencing() 
 }
 
 #[test]
+fn a_fencing_that_is_reported_after_the_return_is_no_evidence_for_the_new_incarnation() {
+    let cib = cib::empty_cib();
+    let env = Env::at_rest(&cib, 1);
+    let nodes = [NodeId(1), NodeId(2)];
+    let mut controller = Controller::new(Config::of_pair(2));
+    controller.handle_membership(&env, &nodes, true);
+    controller.handle_processes(&env, Processes { running: &nodes, ..Processes::default() });
+
+    controller.handle_node_fenced(&env, "n1");
+    assert!(controller.cx.account.evidence(NodeId(1)).is_some());
+
+    controller.handle_new_incarnation(&env, NodeId(1));
+    assert!(controller.cx.account.evidence(NodeId(1)).is_none());
+}
+
+#[test]
 fn an_offer_is_repeated_for_a_node_that_was_still_starting() {
     let cib = cib::empty_cib();
     let env = Env::at_rest(&cib, 1);

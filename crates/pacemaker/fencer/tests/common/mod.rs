@@ -27,15 +27,9 @@ pub struct Node {
 }
 
 impl Node {
-    fn new(id: NodeId, all: &[(NodeId, String)]) -> Node {
+    fn new(id: NodeId, all: &[(NodeId, String)], seed: u64) -> Node {
         Node {
-            core: Fencer::new(Config {
-                id,
-                name: name(id),
-                pid: 7,
-                nodes: all.to_vec(),
-                seed: u64::from(id.0),
-            }),
+            core: Fencer::new(Config { id, name: name(id), pid: 7, nodes: all.to_vec(), seed }),
             concluded: Vec::new(),
             answers: Vec::new(),
             log: Vec::new(),
@@ -49,6 +43,10 @@ pub struct Cluster {
     pub nodes: BTreeMap<NodeId, Node>,
     pub alive: BTreeSet<NodeId>,
     ring: VecDeque<(NodeId, Option<String>, Document)>,
+    /// The ring delivers nothing from the first message that contains this text.
+    pub stalls_at: Option<&'static str>,
+    /// Messages lose these attributes, as if another release or upstream had sent them.
+    pub omitted: &'static [&'static str],
     play: Play,
     /// How long an agent takes to print its metadata.
     pub metadata_ms: u64,
@@ -75,12 +73,14 @@ pub fn name(id: NodeId) -> String {
 impl Cluster {
     pub fn new(count: u32, play: Play) -> Cluster {
         let all: Vec<(NodeId, String)> = (1..=count).map(NodeId).map(|id| (id, name(id))).collect();
-        let nodes = (1..=count).map(NodeId).map(|id| (id, Node::new(id, &all))).collect();
+        let nodes = (1..=count).map(NodeId).map(|id| (id, Node::new(id, &all, id.0.into()))).collect();
         let mut cluster = Cluster {
             now_ms: 1_000,
             nodes,
             alive: (1..=count).map(NodeId).collect(),
             ring: VecDeque::new(),
+            stalls_at: None,
+            omitted: &[],
             play,
             metadata_ms: 10,
             printed: String::new(),
@@ -185,7 +185,7 @@ impl Cluster {
     /// A node boots and joins.
     pub fn join(&mut self, id: NodeId) {
         let all: Vec<(NodeId, String)> = self.nodes.keys().map(|id| (*id, name(*id))).collect();
-        self.nodes.insert(id, Node::new(id, &all));
+        self.nodes.insert(id, Node::new(id, &all, self.now_ms << 8 | u64::from(id.0)));
         self.alive.insert(id);
         self.members();
     }
@@ -208,7 +208,9 @@ impl Cluster {
                     self.output(id, output);
                 }
             }
-            if let Some((from, to, message)) = self.ring.pop_front() {
+            let next = self.stalls_at.zip(self.ring.front());
+            let is_stalled = next.is_some_and(|(text, (.., message))| message.to_text().contains(text));
+            if !is_stalled && let Some((from, to, message)) = self.ring.pop_front() {
                 idle = false;
                 let now = self.now();
                 for id in self.alive.iter().filter(|id| to.is_none() || to == Some(name(**id))) {
@@ -246,7 +248,10 @@ impl Cluster {
                 }
             }
             // Serialize the message, so that anything invalid on the wire fails here too.
-            Output::Send { to, message } => {
+            Output::Send { to, mut message } => {
+                for name in self.omitted {
+                    message.remove_attr(message.root(), name);
+                }
                 self.ring.push_back((id, to, on_the_wire(&message)));
             }
             Output::Answer { client, message, .. } => {

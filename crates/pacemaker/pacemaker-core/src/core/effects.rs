@@ -155,6 +155,7 @@ impl Pacemaker {
             env: env!(self.shared),
             controller: &mut self.shared.controller,
             executor: &mut self.shared.executor,
+            started: &self.shared.local.started,
             clients: &mut self.shared.clients,
             log: &mut self.shared.log,
             effects: Vec::new(),

@@ -133,8 +133,13 @@ impl Fences {
 
     /// Handles a message from any node's fencer, including this one.
     pub fn handle_message(&mut self, cx: &mut Context<'_>, node: NodeId, from: &str, message: Document) {
+        let known = self.service.core.incarnation_of(from);
         self.service.core.handle_peer(cx.now.of_fencer(), node, from, message);
         self.has_news = true;
+
+        if self.service.core.incarnation_of(from) != known {
+            cx.controller.handle_new_incarnation(&cx.env, node);
+        }
     }
 
     pub fn handle_members(&mut self, cx: &mut Context<'_>, nodes: &[NodeId]) {
@@ -240,14 +245,22 @@ impl Fences {
         if !is_success || !is_fencing(action) {
             return;
         }
-        if conclusion.is_outdated {
-            return cx.controller.handle_late_fencing(&cx.env, target);
+
+        // A new daemon does not prove a reboot: resources outlive a crash, and the DC may be about to start them elsewhere.
+        let is_own = target.eq_ignore_ascii_case(&cx.identity.name);
+        if is_own && (!conclusion.is_outdated || runs_resources(cx)) {
+            handle_own_fencing(cx, by, conclusion.is_survived);
+        } else if conclusion.is_outdated {
+            cx.controller.handle_late_fencing(&cx.env, target);
+        } else {
+            cx.ask(Effect::Fenced(target.clone()));
         }
-        if target.eq_ignore_ascii_case(&cx.identity.name) {
-            return handle_own_fencing(cx, by);
-        }
-        cx.ask(Effect::Fenced(target.clone()));
     }
+}
+
+/// Whether a resource may be active on this node. A fence device does no harm by running twice.
+fn runs_resources(cx: &Context<'_>) -> bool {
+    cx.started.resources().any(|(_, start)| start.agent.class != "stonith")
 }
 
 /// Local resources may also be running elsewhere. Self-fences if the configuration asks for it.
@@ -258,11 +271,13 @@ pub(crate) fn self_fence_if_configured(cx: &mut Context<'_>) {
 }
 
 /// This node was reported as fenced. The others are taking over its resources, so they must stop here immediately.
-fn handle_own_fencing(cx: &mut Context<'_>, by: &str) {
+fn handle_own_fencing(cx: &mut Context<'_>, by: &str, is_survived: bool) {
     let advice = if by == fencer::MANUAL_DELEGATE {
         "An administrator confirmed that this node was off. Check its data"
-    } else {
+    } else if is_survived {
         "Check that the fence device really powers off this node"
+    } else {
+        "It is not known whether the fence device has rebooted this node. Check its uptime"
     };
     let text = format!(
         "We were allegedly just fenced by {by}, but are still running: stopping local resources \

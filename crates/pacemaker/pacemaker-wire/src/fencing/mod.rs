@@ -10,7 +10,7 @@ use xml::{Document, Element};
 
 pub use self::action::{Action, Caller};
 pub use self::offer::{Offer, Terms};
-use crate::own::fencer::AGE;
+use crate::own::fencer::{AGE, INCARNATION};
 
 /// A message of a local client.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,8 +41,9 @@ impl FromClient {
 /// A message of any node's fencer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FromPeer {
-    /// Sent when a node joins. Upstream does not tell its age.
+    /// Sent when a node joins. Upstream tells neither its incarnation nor its age.
     Greeting {
+        incarnation: Option<u64>,
         age_ms: Option<u64>,
     },
     /// The reply to a query.
@@ -67,7 +68,9 @@ impl FromPeer {
         let is_reply = named(message, "st-reply").is_some();
         let operation = find_attr(message, "st_remote_op").map(str::to_string);
         match (operation_name(message), is_reply) {
-            ("poke", _) => FromPeer::Greeting { age_ms: AGE.read(message) },
+            ("poke", _) => {
+                FromPeer::Greeting { incarnation: INCARNATION.read(message), age_ms: AGE.read(message) }
+            }
             ("st_query", true) => match operation.zip(Offer::read_list(message)) {
                 Some((operation, offers)) => FromPeer::Offers { operation, offers },
                 None => FromPeer::IncompleteReply,
