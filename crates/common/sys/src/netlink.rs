@@ -2,12 +2,15 @@
 
 use crate::{Errno, Result, check};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 const HEADER_BYTES: usize = 16;
 const RECEIVE_BYTES: usize = 64 * 1024;
 /// Timeout for the kernel's reply.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// For how long an incomplete dump is repeated, and the pause before each repetition.
+const DUMP_PATIENCE: Duration = Duration::from_secs(1);
+const DUMP_PAUSE: Duration = Duration::from_millis(1);
 /// Attribute type bit: nested.
 const NESTED: u16 = libc::NLA_F_NESTED as u16;
 const TYPE_MASK: u16 = !(libc::NLA_F_NESTED as u16 | libc::NLA_F_NET_BYTEORDER as u16);
@@ -159,6 +162,13 @@ pub fn parse(mut bytes: &[u8]) -> Vec<Reply> {
     replies
 }
 
+/// The kernel's answer to one request.
+enum Answer {
+    Complete(Vec<Reply>),
+    /// A dump that may lack entries, with the reason.
+    Incomplete(Errno),
+}
+
 /// A netlink socket, non-blocking.
 #[derive(Debug)]
 pub struct Socket {
@@ -185,13 +195,30 @@ impl Socket {
     }
 
     /// Sends a request and waits for its acknowledgement or the whole dump.
+    ///
+    /// A dump that fails midway, or during which the list changes, may lack any entry. It is repeated, and is an error if it
+    /// never completes: `BUSY` if the list keeps changing.
     pub fn request(&mut self, message: Message) -> Result<Vec<Reply>> {
+        let began = Instant::now();
+        loop {
+            match self.exchange(message.clone())? {
+                Answer::Complete(replies) => return Ok(replies),
+                Answer::Incomplete(error) if began.elapsed() >= DUMP_PATIENCE => return Err(error),
+                Answer::Incomplete(_) => std::thread::sleep(DUMP_PAUSE),
+            }
+        }
+    }
+
+    fn exchange(&mut self, message: Message) -> Result<Answer> {
         self.sequence = self.sequence.wrapping_add(1);
         let bytes = message.finish(self.sequence);
         let dump = u16_at(&bytes, 6).is_some_and(|f| f & libc::NLM_F_DUMP as u16 == libc::NLM_F_DUMP as u16);
         let acknowledged = u16_at(&bytes, 6).is_some_and(|f| f & libc::NLM_F_ACK as u16 != 0);
         crate::socket::send(&self.fd, &bytes)?;
+
         let mut answers = Vec::new();
+        // An interrupted dump is read to its end, because the kernel starts no other on this socket before that.
+        let mut is_interrupted = false;
         loop {
             if crate::poll::wait_one(&self.fd, crate::Interest::READ, Some(ANSWER_TIMEOUT))?.is_none() {
                 return Err(Errno::TIMEDOUT);
@@ -200,17 +227,19 @@ impl Socket {
                 if reply.sequence != self.sequence {
                     continue;
                 }
-                match i32::from(reply.kind) {
-                    libc::NLMSG_DONE => return Ok(answers),
-                    libc::NLMSG_ERROR => match u32_at(&reply.body, 0).unwrap_or(0) as i32 {
-                        0 => return Ok(answers),
-                        e => return Err(crate::errno_from_raw(e)),
-                    },
+                is_interrupted |= reply.flags & libc::NLM_F_DUMP_INTR as u16 != 0;
+                match (i32::from(reply.kind), u32_at(&reply.body, 0).unwrap_or(0) as i32) {
+                    (libc::NLMSG_DONE, code @ ..0) => {
+                        return Ok(Answer::Incomplete(crate::errno_from_raw(code)));
+                    }
+                    (libc::NLMSG_DONE, _) if is_interrupted => return Ok(Answer::Incomplete(Errno::BUSY)),
+                    (libc::NLMSG_DONE, _) | (libc::NLMSG_ERROR, 0) => return Ok(Answer::Complete(answers)),
+                    (libc::NLMSG_ERROR, code) => return Err(crate::errno_from_raw(code)),
                     _ => answers.push(reply),
                 }
             }
             if !dump && !acknowledged && !answers.is_empty() {
-                return Ok(answers);
+                return Ok(Answer::Complete(answers));
             }
         }
     }
@@ -280,6 +309,48 @@ mod tests {
         assert_eq!(replies[0].attributes(4).find(3), Some(&b"eth0\0"[..]));
         let nested = replies[0].attributes(4).find(18).unwrap();
         assert_eq!(Attributes::inside(nested).collect::<Vec<_>>(), [(1, &b"abc"[..]), (2, &[9][..])]);
+    }
+
+    /// Requests a dump from a mock kernel that has three entries. Its first answers lack two of them; `fault` has the flags
+    /// of their entry, and the flags and the code of their end.
+    fn dump(faulty_answers: usize, fault: (i32, i32, i32)) -> Result<usize> {
+        let (near, far) = rustix::net::socketpair(
+            rustix::net::AddressFamily::UNIX,
+            rustix::net::SocketType::SEQPACKET,
+            rustix::net::SocketFlags::CLOEXEC,
+            None,
+        )?;
+        let kernel = std::thread::spawn(move || {
+            let mut request = [0; 64];
+            let mut answered = 0;
+            while crate::socket::receive(&far, &mut request).is_ok_and(|length| length > 0) {
+                let sequence = u32_at(&request, 8).unwrap();
+                let (entries, (entry_flags, end_flags, code)) =
+                    if answered < faulty_answers { (1, fault) } else { (3, (0, 0, 0)) };
+                let entry = Message::new(libc::RTM_NEWADDR, entry_flags, &[0; 8]).finish(sequence);
+                let end = Message::new(libc::NLMSG_DONE as u16, end_flags, &code.to_ne_bytes());
+                crate::socket::send(&far, &entry.repeat(entries)).unwrap();
+                crate::socket::send(&far, &end.finish(sequence)).unwrap();
+                answered += 1;
+            }
+        });
+
+        let request = Message::new(libc::RTM_GETADDR, libc::NLM_F_DUMP, &[0; 8]);
+        let replies = Socket { fd: near, sequence: 1 }.request(request);
+        kernel.join().unwrap();
+        replies.map(|replies| replies.len())
+    }
+
+    #[test]
+    fn an_incomplete_dump_is_repeated_and_never_returned() {
+        for (fault, error) in [
+            ((libc::NLM_F_DUMP_INTR, 0, 0), Errno::BUSY),
+            ((0, libc::NLM_F_DUMP_INTR, 0), Errno::BUSY),
+            ((0, 0, -libc::ENOMEM), Errno::NOMEM),
+        ] {
+            assert_eq!(dump(1, fault), Ok(3));
+            assert_eq!(dump(usize::MAX, fault), Err(error));
+        }
     }
 
     proptest! {

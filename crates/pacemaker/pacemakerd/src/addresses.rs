@@ -88,8 +88,8 @@ impl Network {
         self.due_ms = now_ms + NETWORK_CHECK_MS;
         let root = Path::new("/");
         let is_asked = !self.known.is_empty() && networkd::runs(root);
-        let all = is_asked.then(|| Rtnl::open().and_then(|mut kernel| kernel.addresses()).ok()).flatten();
-        let mut here = all.into_iter().flatten().filter(|address| self.known.contains(&address.ip));
+        let all = if is_asked { Rtnl::open().ok()?.addresses().ok()? } else { Vec::new() };
+        let mut here = all.into_iter().filter(|address| self.known.contains(&address.ip));
         let found = here.find_map(|address| forgetful_file(address.index));
         (found != self.told).then(|| {
             self.told.clone_from(&found);

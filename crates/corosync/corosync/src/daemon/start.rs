@@ -47,6 +47,8 @@ pub enum StartError {
     Settings(#[from] SettingsError),
     #[error("crypto_cipher, crypto_hash and secauth require transport knet; remove them for udp and udpu")]
     CryptoNeedsKnet,
+    #[error("Can't list the addresses of this host: {0}")]
+    Addresses(sys::Errno),
     #[error("{0}")]
     Services(corosync_core::ConfigError),
     #[error("Cannot use state directory {}: {source}", path.display())]
@@ -118,9 +120,9 @@ fn read_text(path: &Path) -> Result<String, StartError> {
 }
 
 /// Addresses of this host, with the index of their interface.
-pub(super) fn local_addresses() -> Vec<(IpAddr, u32)> {
-    let listed = sys::rtnl::Rtnl::open().and_then(|mut rtnl| rtnl.addresses());
-    listed.map_or_else(|_| Vec::new(), |all| all.into_iter().map(|a| (a.ip, a.index)).collect())
+fn local_addresses() -> sys::Result<Vec<(IpAddr, u32)>> {
+    let all = sys::rtnl::Rtnl::open()?.addresses()?;
+    Ok(all.into_iter().map(|a| (a.ip, a.index)).collect())
 }
 
 pub(super) fn host_name() -> String {
@@ -131,7 +133,7 @@ pub(super) fn host_name() -> String {
 
 /// Derives this host's settings from the keys.
 fn settings_of(map: &Map) -> Result<(Settings, u32), StartError> {
-    let local = local_addresses();
+    let local = local_addresses().map_err(StartError::Addresses)?;
     let ips: Vec<IpAddr> = local.iter().map(|(ip, _)| *ip).collect();
     let settings = Settings::from_map(map, &ips, &host_name())?;
     let index = local.iter().find(|(ip, _)| *ip == settings.address).map_or(0, |(_, index)| *index);
@@ -145,7 +147,7 @@ pub fn missing_address(map: &Map) -> Option<String> {
 }
 
 fn late_address(settings: &Settings) -> Option<String> {
-    let local = local_addresses();
+    let local = local_addresses().ok()?;
     let own = settings.nodes.iter().find(|node| node.id == settings.nodeid)?;
     let is_here = |address: &IpAddr| address.is_loopback() || local.iter().any(|(ip, _)| ip == address);
     (!own.links.values().any(is_here)).then(|| {

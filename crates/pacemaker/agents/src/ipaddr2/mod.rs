@@ -228,6 +228,7 @@ fn monitor(kernel: &mut Rtnl, config: &Config, interval_ms: Option<u64>) -> Resu
     let is_probe = interval_ms == Some(0);
     let place = match place::find(kernel, config) {
         Ok(place) => place,
+        Err(Unplaced::Kernel(outcome)) => return Err(outcome),
         Err(_) if is_probe => return Ok(Outcome::of(OcfExit::NOT_RUNNING)),
         Err(Unplaced::NoInterface(text)) if config.prefix.is_some() => {
             return Ok(Outcome::because(OcfExit::NOT_RUNNING, text));
