@@ -19,6 +19,19 @@ const WORDS: [&str; 6] = ["pin", "pass", "psk", "community", "kg", "connection_s
 const LOCATIONS: [&str; 3] = ["_file", "_path", "_dir"];
 /// The keys of Pacemaker's operations and transitions are identifiers.
 const PUBLIC_KEYS: [&str; 3] = ["operation_key", "transition-key", "transition_key"];
+/// A name that ends in one of these labels a secret in text: `password: X`. Other secret names also precede a colon in
+/// messages and settings, as in `invalid key: too short` and `token: 3000`.
+const LABELS: [&str; 9] = [
+    "password",
+    "_passwd",
+    "_passphrase",
+    "_pwd",
+    "_secret",
+    "_apikey",
+    "_api_key",
+    "_access_token",
+    "_auth_token",
+];
 /// The words that precede the credentials in an `Authorization` header.
 const SCHEMES: [&str; 5] = ["bearer", "basic", "token", "apikey", "oauth"];
 /// The spellings of a quote in a command, in a quoted command, and in XML.
@@ -113,7 +126,8 @@ pub fn restore_embedded_secrets(edited: &str, stored: &str, placeholder: &str) -
 }
 
 /// The places of the secrets inside a value, in order: `password=X` in mount, container or connection options, `--token X`,
-/// the `user=NAME%X` of CIFS, `scheme://user:X@host`, `-u user:X`, HTTP headers with credentials, and `"token": "X"`.
+/// the `user=NAME%X` of CIFS, `scheme://user:X@host`, `-u user:X`, HTTP headers with credentials, `"token": "X"`,
+/// and `password: X`.
 #[must_use]
 pub fn embedded_secrets(value: &str) -> Vec<Range<usize>> {
     embedded_secrets_named(value, &is_secret_name)
@@ -143,7 +157,8 @@ pub fn embedded_secrets_named(value: &str, is_secret: &dyn Fn(&str) -> bool) -> 
             ":" if rest.starts_with("//") => url_password(rest),
             ":" => login_password(before, rest)
                 .or_else(|| header_value(head, name, rest))
-                .or_else(|| json_value(before, rest)),
+                .or_else(|| json_value(before, rest))
+                .or_else(|| labelled_value(head, name, rest)),
             _ => None,
         };
         if let Some(secret) = secret.filter(|secret| !secret.is_empty()) {
@@ -240,6 +255,23 @@ fn json_value(before: &str, rest: &str) -> Option<Range<usize>> {
     Some(shifted(quoted(value)?, rest.len() - value.len()))
 }
 
+/// The place of what follows the colon of `password: X` on its line.
+fn labelled_value(head: &str, name: &str, rest: &str) -> Option<Range<usize>> {
+    let words = format!("_{}", name.to_ascii_lowercase().replace('-', "_"));
+    let is_file = head.ends_with('/');
+    if is_file || !LABELS.iter().any(|label| words.ends_with(label)) {
+        return None;
+    }
+
+    let line = rest.lines().next()?;
+    let value = line.trim_start();
+    // MySQL says whether there was a password: "Access denied … (using password: YES)".
+    if value.starts_with("YES)") || value.starts_with("NO)") {
+        return None;
+    }
+    Some(shifted(option_value(value), line.len() - value.len()))
+}
+
 fn is_authorization(name: &str) -> bool {
     name.to_ascii_lowercase().ends_with("authorization")
 }
@@ -321,6 +353,8 @@ mod tests {
             ("curl -su ana:ana h -uana:x:1 h", "curl -su ana:# h -uana:# h"),
             ("claim --user='a@b.c:x 1' -u ana:'x 2' h", "claim --user='a@b.c:#' -u ana:'#' h"),
             (r#"-d '{"ip":"a","token": "x1"}'"#, r##"-d '{"ip":"a","token": "#"}'"##),
+            ("login failed, password: x 1\nretrying", "login failed, password: #\nretrying"),
+            ("DB_PASSWORD:x1 host=db, Api-Key: 'x2' refused", "DB_PASSWORD:# host=db, Api-Key: '#' refused"),
             ("redis://:x1@db https://h/?api_key=x2&a=b", "redis://:#@db https://h/?api_key=#&a=b"),
         ] {
             assert_eq!(hide_embedded_secrets(value, "#"), shown);
@@ -336,6 +370,10 @@ mod tests {
             "ok | call=9 key=vip_start_0",
             "the password is unset",
             "password=",
+            "Password: ",
+            "/etc/passwd: permission denied",
+            "cibsecret: no such resource",
+            "Access denied (using password: YES)",
         ] {
             assert_eq!(shown_value("options", value), value);
         }

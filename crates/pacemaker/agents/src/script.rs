@@ -5,6 +5,7 @@ use std::os::fd::BorrowedFd;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use event_log::Mask;
 use sys::RunError;
 use sys::child::{Child, ChildExit};
 use sys::poll::{Interest, Poller};
@@ -20,7 +21,7 @@ const KILL_WAIT: Duration = Duration::from_millis(100);
 
 /// Dropping it leaves the command running.
 pub(crate) struct Script {
-    program: String,
+    command: CommandLine,
     child: Child,
     began: Instant,
     timeout: Duration,
@@ -29,11 +30,11 @@ pub(crate) struct Script {
 impl Script {
     /// The command is killed with its process group after `timeout`, for which `Duration::MAX` means never.
     pub fn start(command: &CommandLine, user: Option<&str>, timeout: Duration) -> io::Result<Script> {
-        let program = command.program().to_string();
+        let program = command.program();
         let child =
             command.spawn(user)?.start().map_err(|error| io::Error::other(format!("{program}: {error}")))?;
 
-        let script = Script { program, child, began: Instant::now(), timeout };
+        let script = Script { command: command.clone(), child, began: Instant::now(), timeout };
         for pipe in script.pipes() {
             // Another user could not open /dev/stderr otherwise.
             let _ = rustix::fs::fchmod(pipe, rustix::fs::Mode::from_raw_mode(0o622));
@@ -62,7 +63,7 @@ impl Script {
                 error.to_string()
             }
         };
-        Some(Err(io::Error::other(format!("{}: {cause}", self.program))))
+        Some(Err(io::Error::other(format!("{}: {cause}", self.command.program()))))
     }
 
     pub fn finish(&mut self) -> io::Result<()> {
@@ -99,18 +100,30 @@ impl Script {
 
     /// Logs the end of its standard error, or of its output if it has failed and written only there. Returns the last line.
     pub fn log_messages(&self, id: &str, has_failed: bool) -> Option<String> {
+        let mut lines = self.messages(has_failed);
+        for line in &lines {
+            log::warning(id, &format!("{}: {line}", self.command.program()));
+        }
+        lines.pop()
+    }
+
+    /// The lines are masked now, because no reader of the log can recognise a secret that has been replaced since.
+    fn messages(&self, has_failed: bool) -> Vec<String> {
+        let mut mask = Mask::default();
+        mask.add_parameter("command", &self.command.to_string());
+        for word in self.command.words() {
+            mask.add_parameter("argument", word);
+        }
+
         let is_on_output = has_failed && self.child.stderr().is_empty();
         let text =
             String::from_utf8_lossy(if is_on_output { self.child.stdout() } else { self.child.stderr() });
         let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
 
-        let mut last = None;
-        for line in &lines[lines.len().saturating_sub(MAX_LOGGED_LINES)..] {
-            let line: String = line.replace(char::is_control, " ").chars().take(MAX_LINE_CHARS).collect();
-            log::warning(id, &format!("{}: {line}", self.program));
-            last = Some(line);
-        }
-        last
+        let shown = |line: &&str| {
+            mask.apply(line).replace(char::is_control, " ").chars().take(MAX_LINE_CHARS).collect()
+        };
+        lines[lines.len().saturating_sub(MAX_LOGGED_LINES)..].iter().map(shown).collect()
     }
 }
 
@@ -131,4 +144,18 @@ fn discard_from(pipe: BorrowedFd<'_>) -> io::Result<()> {
 
     let mut reader = command.spawn()?;
     std::thread::Builder::new().spawn(move || reader.wait()).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn messages_lose_their_secrets() {
+        let text = "echo \"$1 was refused\"; echo 'password: tiger'; echo token=lion; exit 1";
+        let command = CommandLine::of_words(["sh", "-c", text, "--password", "hunter2"]).unwrap();
+        let mut script = Script::start(&command, None, Duration::from_secs(60)).unwrap();
+        assert!(script.finish().is_err());
+        assert_eq!(script.messages(true), ["******** was refused", "password: ********", "token=********"]);
+    }
 }

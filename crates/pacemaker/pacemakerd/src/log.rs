@@ -80,8 +80,18 @@ impl Log {
         }
     }
 
-    /// Logs an agent's output: prominently after a failure, otherwise at a lower level.
+    /// Logs an agent's output: prominently after a failure, otherwise at a lower level. It is masked now, because no reader
+    /// of the log can recognise a secret that has been replaced since.
     pub fn agent_output(&self, daemon: &str, ended: &Ended) {
+        if ended.errors.is_empty() && ended.output.is_empty() {
+            return;
+        }
+
+        let mut mask = event_log::Mask::default();
+        for (name, value) in ended.operation.parameters.iter().filter(|(name, _)| !executor::is_meta(name)) {
+            mask.add_parameter(name, value);
+        }
+
         let failed = ended.finish.rc != 0;
         let errors = if failed { Level::Notice } else { Level::Info };
         let output = if failed && ended.errors.is_empty() { Level::Notice } else { Level::Debug };
@@ -89,7 +99,7 @@ impl Log {
             [(&ended.errors, "error output", errors), (&ended.output, "output", output)]
         {
             for line in text.lines().take(MAX_LOGGED_LINES) {
-                self.line(daemon, level, &format!("{} {what} [ {line} ]", ended.label));
+                self.line(daemon, level, &format!("{} {what} [ {} ]", ended.label, mask.apply(line)));
             }
         }
     }
