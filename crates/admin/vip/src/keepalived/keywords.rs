@@ -8,7 +8,8 @@ const UNNECESSARY: &[(&str, &str)] = &[
         "router_id lvs_id virtual_router_id version vrrp_version native_ipv6 vrrp_mcast_group* mcast_src_ip mcast_dst_ip unicast_* \
          track_src_ip check_unicast_src vrrp_check_unicast_src old_unicast_checksum v3_checksum_as_v2 vrrp_strict strict_mode \
          skip_check_adv_addr vrrp_skip_check_adv_addr lower_prio_no_advert vrrp_lower_prio_no_advert higher_prio_send_advert \
-         vrrp_higher_prio_send_advert log_unknown_vrids disable_local_igmp vrrp_startup_delay vrrp_delay_after_boot thread_timer_expired",
+         vrrp_higher_prio_send_advert log_unknown_vrids disable_local_igmp vrrp_startup_delay vrrp_delay_after_boot thread_timer_expired \
+         timer_expired_backup owner_ignore_adverts vrrp_owner_ignore_adverts",
     ),
     ("Corosync encrypts its traffic with a generated key", "authentication auth_hmac"),
     (
@@ -21,7 +22,7 @@ const UNNECESSARY: &[(&str, &str)] = &[
     ),
     (
         "this is always so",
-        "accept promote_secondaries dynamic_interfaces global_tracking sync_group_tracking_weight",
+        "accept promote_secondaries dynamic_interfaces global_tracking sync_group_tracking_weight use_symlink_paths",
     ),
     ("a node is not healthy before its check has passed", "init_fail"),
     ("no firewall rules are needed", "vrrp_iptables vrrp_ipsets nftables*"),
@@ -39,11 +40,13 @@ const UNNECESSARY: &[(&str, &str)] = &[
         "debug process_name* vrrp_process_name max_auto_priority min_auto_priority_delay vrrp_priority vrrp_no_swap vrrp_rt_priority \
          vrrp_cpu_affinity vrrp_rlimit_* checker_* vrrp_netlink_* process_monitor_* vrrp_rx_bufs_* kernel_rx_buf_size reload_* \
          tmp_config_directory config_save_dir include_check use_pid_dir child_wait_time instance data_use_instance random_seed \
-         state_dump_file stats_dump_file json_dump_file state_file_location json_version iproute_usr_dir iproute_etc_dir",
+         state_dump_file stats_dump_file json_dump_file state_file_location stats_file_location \
+         json_file_location json_version iproute_usr_dir iproute_etc_dir",
     ),
     ("keepalived 2 ignores it", "script_security vrrp_unicast_bind vrrp_unicast_peer no_preempt ha_suspend"),
     ("it has no effect without a virtual_server", "lvs_sync_daemon* lvs_flush* lvs_timeouts"),
     ("it applies only to static addresses", "default_interface"),
+    ("it only suppresses a warning of keepalived", "no_virtual_ipaddress"),
     ("it matches no file", "include"),
 ];
 
@@ -62,7 +65,14 @@ const REFUSED: &[(&str, &str)] = &[
     ("write out the lines that it generates", "~SEQ* ~LST*"),
 ];
 
+const NO_SUPPLEMENTARY_GROUPS: &str = "a command that runs as another user than root gets no supplementary groups; \
+    if it needs one, name that group after the user";
+
 pub(super) fn outcome(keyword: &str) -> Outcome {
+    if keyword == "set_supplementary_groups" {
+        return Outcome::Advice(NO_SUPPLEMENTARY_GROUPS.into());
+    }
+
     let matches = |pattern: &str| {
         pattern.strip_suffix('*').map_or(pattern == keyword, |start| keyword.starts_with(start))
     };

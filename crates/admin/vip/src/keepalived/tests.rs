@@ -53,6 +53,14 @@ fn settings_for_keepalived_itself_are_not_refused() {
 }
 
 #[test]
+fn keywords_of_recent_versions_are_known() {
+    let globals =
+        "global_defs {\n set_supplementary_groups\n use_symlink_paths\n vrrp_owner_ignore_adverts\n}\n";
+    let text = instance("timer_expired_backup 200\n owner_ignore_adverts\n no_virtual_ipaddress") + globals;
+    assert_eq!(commands(&text, ""), commands(&instance(""), ""));
+}
+
+#[test]
 fn a_sync_group_is_one_virtual_ip() {
     let rest = "vrrp_instance w {\n interface eth1\n virtual_ipaddress { 2001:db8::1 dev eth2 }\n}\nvrrp_sync_group g {\n group { v w }\n notify /n\n}";
     assert_eq!(
