@@ -56,21 +56,11 @@ fn read(parsed: &Parsed, file: &str, text: &str) -> Result<Option<Document>, Exi
 /// The patch in the form that the options select. `None` if the documents do not differ.
 fn comparison(original: &Document, new: Document, parsed: &Parsed) -> Option<Document> {
     let options = xml::patch::Options { ignore_attribute_order: parsed.has("cib"), patch_comments: true };
-    let changes = |new: &Document| xml::patch::diff_with(original, new, options);
     if parsed.has("no-version") {
-        return changes(&at_version_of(original, new));
+        return cib::unversioned_patch(original, &new, options);
     }
-    let patch = cib::with_versions(changes(&new)?, original, &new);
+    let patch = cib::with_versions(xml::patch::diff_with(original, &new, options)?, original, &new);
     Some(if parsed.has("cib") { with_digest(patch, original, new) } else { patch })
-}
-
-fn at_version_of(original: &Document, mut doc: Document) -> Document {
-    for counter in ["admin_epoch", "epoch", "num_updates"] {
-        if let Some(value) = original.root_element().attr(counter) {
-            doc.set_attr(doc.root(), counter, value);
-        }
-    }
-    doc
 }
 
 /// Adds the digest that a receiver computes. Its result can differ from `new` in the order of attributes.
@@ -119,10 +109,11 @@ fn diff(parsed: &Parsed) -> Result<ExitCode, ExitCode> {
         err("crm_diff: Either --original or --original-string must be specified");
         return Err(ExitCode::USAGE);
     };
-    if let Some(patch) = read(parsed, "patch", "")? {
+    if let Some(mut patch) = read(parsed, "patch", "")? {
         if parsed.has("no-version") {
             err("Warning: -u/--no-version ignored with -p/--patch");
         }
+        cib::complete_root(&mut patch, &original);
         apply(&mut original, &patch, parsed.has("cib")).map_err(|error| {
             err(&format!("crm_diff: Could not apply patch: {error}"));
             if error == CibError::DiffFailed { ExitCode::ERROR } else { error.exit() }

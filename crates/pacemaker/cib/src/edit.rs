@@ -94,6 +94,71 @@ pub fn rebase(before: &Document, after: &Document, fresh: &Document) -> Option<D
     Some(difference)
 }
 
+/// The root attributes that describe the last change of the live cluster.
+pub const STAMPS: [&str; 4] = ["cib-last-written", "update-origin", "update-client", "update-user"];
+const COUNTERS: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
+
+/// A patch for a CIB of any version; `None` if the documents differ only in their counters, their [`STAMPS`] or the order of
+/// the root's attributes. It must go through [`complete_root`] before it is applied.
+pub fn unversioned_patch(original: &Document, new: &Document, options: patch::Options) -> Option<Document> {
+    let is_compared = |name: &str| !COUNTERS.contains(&name) && !STAMPS.contains(&name);
+    let (old_root, new_root) = (original.root_element(), new.root_element());
+
+    let mut wanted = new.clone();
+    let root = wanted.root();
+    wanted.clear_attrs(root);
+    for (name, _) in old_root.attrs().chain(new_root.attrs()) {
+        let source = if is_compared(name) { new_root } else { old_root };
+        if let Some(value) = source.attr(name) {
+            wanted.set_attr(root, name, value);
+        }
+    }
+
+    let mut difference = patch::diff_with(original, &wanted, options)?;
+    if let Some(result) = root_change(&difference).map(|(_, result)| result.id()) {
+        for name in COUNTERS.into_iter().chain(STAMPS) {
+            difference.remove_attr(result, name);
+        }
+    }
+    Some(difference)
+}
+
+/// Whether [`complete_root`] has anything to do for this patch.
+pub fn needs_root(difference: &Document) -> bool {
+    incomplete_root(difference).is_some()
+}
+
+/// A patch replaces all attributes of an element that it changes. If it changes the root and has no counters, this takes the
+/// attributes that it does not mean to change from the CIB to which it is about to be applied.
+pub fn complete_root(difference: &mut Document, cib: &Document) {
+    let given = difference.clone();
+    let Some((change, result)) = incomplete_root(&given) else { return };
+
+    difference.clear_attrs(result.id());
+    for (name, value) in cib.root_element().attrs() {
+        difference.set_attr(result.id(), name, value);
+    }
+    for (name, value) in changed_attributes(change) {
+        match value {
+            Some(value) => difference.set_attr(result.id(), name, value),
+            None => {
+                difference.remove_attr(result.id(), name);
+            }
+        }
+    }
+}
+
+fn incomplete_root(difference: &Document) -> Option<(Element<'_>, Element<'_>)> {
+    root_change(difference)
+        .filter(|(change, result)| change.child("change-list").is_some() && result.attr("epoch").is_none())
+}
+
+/// The change of the root's attributes in a patch, and the root that results from it.
+fn root_change(difference: &Document) -> Option<(Element<'_>, Element<'_>)> {
+    let change = difference.root_element().children_named("change").find(|change| is_of_root(*change))?;
+    Some((change, change.child("change-result")?.children().next()?))
+}
+
 /// Root attributes maintained by Pacemaker, which clients never intend to change.
 const MANAGED: [&str; 10] = [
     "crm_feature_set",

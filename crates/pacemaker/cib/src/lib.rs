@@ -26,7 +26,7 @@ pub mod upgrade;
 mod version;
 
 pub use disks::Kept;
-pub use edit::{as_update, rebase, with_a_twin};
+pub use edit::{STAMPS, as_update, complete_root, needs_root, rebase, unversioned_patch, with_a_twin};
 pub use lineage::{Lineage, from_file, to_file};
 pub use node_attributes::writes_only_node_attributes;
 pub use patchset::{apply_patchset, make_patchset, starts_from, with_versions};

@@ -201,16 +201,21 @@ impl FileCib {
     }
 }
 
-/// The origin attributes describe the last change to the live cluster, so a file keeps its values.
+/// The origin attributes describe the last change to the live cluster, so a file keeps its values. They also keep their
+/// places, because another order of the root's attributes is a difference to `crm_diff`.
 fn keep_origin(before: &Document, after: &mut Document) {
     let root = after.root();
-    for name in ["cib-last-written", "update-origin", "update-client", "update-user"] {
-        match before.root_element().attr(name) {
-            Some(value) => after.set_attr(root, name, value),
-            None => {
-                after.remove_attr(root, name);
-            }
+    let changed: Vec<(String, String)> =
+        after.attrs(root).map(|(name, value)| (name.into(), value.into())).collect();
+
+    after.clear_attrs(root);
+    for (name, value) in before.root_element().attrs() {
+        if cib::STAMPS.contains(&name) || changed.iter().any(|(kept, _)| kept == name) {
+            after.set_attr(root, name, value);
         }
+    }
+    for (name, value) in changed.iter().filter(|(name, _)| !cib::STAMPS.contains(&name.as_str())) {
+        after.set_attr(root, name, value);
     }
 }
 
