@@ -8,12 +8,12 @@ use std::collections::HashSet;
 use cib_model::nvset::{NvPair, NvSet, SetKind};
 use cib_model::properties::{Kind, Property};
 use cib_model::role;
-use cib_model::secrets::FREE_TEXT_ATTRIBUTES;
+use cib_model::secrets::{FREE_TEXT_ATTRIBUTES, Secrets};
 use xml::{Document, Element};
 
 use crate::report::{common, quoted_list};
 use crate::values::{is_boolean, is_score};
-use crate::{Report, reports};
+use crate::{Report, Reports, reports};
 
 reports! {
     pub enum ValueReport {
@@ -24,8 +24,10 @@ reports! {
     }
 }
 
-/// What `crm configure show` and reports print for a secret. Other displays print more of the same character.
-const SHORTEST_PLACEHOLDER: &str = "******";
+/// What `crm configure show` prints for a secret. Other displays print more of the same character.
+const SHOWN_PLACEHOLDER: &str = "******";
+/// What Pacemaker's `crm_report` writes for a secret. A real password may contain it.
+pub const REPORT_PLACEHOLDER: &str = "****";
 
 /// The values of the operation option `on-fail`.
 pub const ON_FAIL: &[&str] =
@@ -149,7 +151,7 @@ fn is_percentage(value: &str) -> bool {
 
 /// The errors in the values of one element, if it is a set of options, an operation or a masked secret.
 pub fn check_element(element: Element<'_>) -> Vec<Report> {
-    if let Some(report) = check_placeholder(element) {
+    if let Some(report) = check_placeholder(element, &Secrets::default()) {
         return vec![report];
     }
     if element.name() == "op" {
@@ -167,11 +169,38 @@ pub fn check_element(element: Element<'_>) -> Vec<Report> {
 }
 
 /// The error for a value that was copied from a plan or from other masked output.
-fn check_placeholder(element: Element<'_>) -> Option<Report> {
+fn check_placeholder(element: Element<'_>, secrets: &Secrets) -> Option<Report> {
     let name = element.attr("name").unwrap_or(element.name());
+    let is_placeholder = |text: &str| text.starts_with(REPORT_PLACEHOLDER) && text.bytes().all(|c| c == b'*');
+    // The whole URL of a recipient is masked, after which nothing shows that it was one.
+    let is_secret = || element.name() == "recipient" || secrets.has_secret_value(element);
+    let is_whole = element.attr("value").is_some_and(is_placeholder) && is_secret();
+
+    let has_masked_part = |value: &str| {
+        let mut parts = base::embedded_secrets(value).into_iter();
+        base::has_placeholder(name, value, SHOWN_PLACEHOLDER)
+            || parts.any(|secret| value[secret].starts_with(REPORT_PLACEHOLDER))
+    };
     let mut values = FREE_TEXT_ATTRIBUTES.into_iter().filter_map(|attribute| element.attr(attribute));
-    let is_masked = values.any(|value| base::has_placeholder(name, value, SHORTEST_PLACEHOLDER));
+    let is_masked = is_whole || values.any(has_masked_part);
     is_masked.then(|| Report::forceable(ValueReport::Placeholder { option_name: name.into() }))
+}
+
+/// The errors for the masked secrets that a configuration from a file would store. They cannot be forced, because a user who
+/// forces something else in the file would lose the secrets.
+pub fn masked_secrets(before: &Document, after: &Document) -> Reports {
+    fn all<'d>(doc: &'d Document, secrets: &Secrets) -> Vec<(String, Report)> {
+        let elements = doc.root_element().child("configuration").into_iter().flat_map(Element::descendants);
+        let with_path = |element: Element<'d>| {
+            check_placeholder(element, secrets).map(|report| (doc.xpath_of(element.id()), report))
+        };
+        elements.filter_map(with_path).collect()
+    }
+
+    let secrets = Secrets::of(before);
+    let known: HashSet<String> = all(before, &secrets).into_iter().map(|(path, _)| path).collect();
+    let new = all(after, &secrets).into_iter().filter(|(path, _)| !known.contains(path));
+    Reports(new.map(|(_, report)| report.forceable_if(false)).collect())
 }
 
 /// The errors in the values that `after` has and `before` did not have. Cluster properties are left out, because
@@ -203,6 +232,9 @@ mod tests {
             ("password", "******", 1),
             ("password", base::HIDDEN_VALUE, 1),
             ("options", "password=******,vers=3.1", 1),
+            ("password", "****", 1),
+            ("options", "password=****,vers=3.1", 1),
+            ("password", "a****b", 0),
             ("banner", "******", 0),
         ] {
             let pair = Document::parse(&format!("<nvpair id='p' name='{name}' value='{value}'/>")).unwrap();

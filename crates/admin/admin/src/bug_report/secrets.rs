@@ -12,9 +12,8 @@ use xml::Document;
 
 use super::Failure;
 use super::files::{files_below, is_cib, is_compressed, is_core, read, write};
+use crate::validation::REPORT_PLACEHOLDER;
 
-/// What Pacemaker's `crm_report` writes in place of a secret.
-const PLACEHOLDER: &str = "****";
 /// The lines of a node's agents that declare private parameters.
 const PRIVATE_PARAMETERS: &str = "private-parameters.txt";
 
@@ -39,7 +38,7 @@ pub(super) fn name_pattern(basic: &str) -> Result<Regex, Failure> {
 pub(super) fn find(directory: &Path, patterns: &[Regex]) -> io::Result<Mask> {
     let mut files = files_below(directory)?;
     files.retain(|path| !is_core(path));
-    let mut mask = Mask::with_placeholder(PLACEHOLDER);
+    let mut mask = Mask::with_placeholder(REPORT_PLACEHOLDER);
     snapshot::secrets::add_stored(&mut mask);
 
     for path in &files {

@@ -3,7 +3,7 @@
 use cib_model::find;
 use xml::Document;
 
-use crate::{Env, Error, Wait, reports};
+use crate::{Env, Error, Wait, reports, validation};
 
 /// The sections that can be exported or replaced on their own.
 const SECTIONS: &[&str] = &[
@@ -77,7 +77,7 @@ pub fn export(env: &mut Env<'_>, scope: Option<Scope>) -> Result<String, Error> 
 /// Replaces a section with that of `new`. Without a scope the configuration is replaced, unless `new` is outdated.
 ///
 /// # Errors
-/// When `new` is outdated, lacks the section, or is refused.
+/// When `new` is outdated, lacks the section, has a masked secret, or is refused.
 pub fn push(env: &mut Env<'_>, new: &Document, scope: Option<Scope>, wait: Wait) -> Result<(), Error> {
     let before = env.load()?;
     let (current, given) = (cib::Version::of(before.root_element()), cib::Version::of(new.root_element()));
@@ -97,24 +97,21 @@ pub fn push(env: &mut Env<'_>, new: &Document, scope: Option<Scope>, wait: Wait)
 /// Applies the difference between two documents to the current CIB.
 ///
 /// # Errors
-/// When the difference does not apply or is refused.
+/// When the difference does not apply, has a masked secret, or is refused.
 pub fn push_difference(
     env: &mut Env<'_>,
     original: &Document,
     new: &Document,
     wait: Wait,
 ) -> Result<(), Error> {
-    let mut target = new.clone();
-    cib::Version::of(original.root_element()).write(&mut target);
-
-    // Editing a file reorders the root's attributes. A change of the root would carry an epoch, and fail beside another push.
     let options = xml::patch::Options { ignore_attribute_order: true, ..Default::default() };
-    let Some(patch) = xml::patch::diff_with(original, &target, options) else {
+    let Some(mut patch) = cib::unversioned_patch(original, new, options) else {
         env.info(CibReport::NoDifference);
         return Ok(());
     };
 
     let before = env.load()?;
+    cib::complete_root(&mut patch, &before);
     let mut after = before.clone();
     cib::apply_patchset(&mut after, patch.root_element())
         .map_err(|error| Error::failed(CibReport::DifferenceFailed { reason: error.to_string() }))?;
@@ -122,6 +119,7 @@ pub fn push_difference(
 }
 
 fn commit(env: &mut Env<'_>, before: &Document, after: &Document, wait: Wait) -> Result<(), Error> {
+    env.settle(validation::masked_secrets(before, after))?;
     env.save(before, after)?;
     env.info(CibReport::Updated);
     // A user whom ACLs restrict gets a partial CIB without a version, which cannot be checked.

@@ -96,6 +96,7 @@ pub fn plan(
     }
 
     env.settle(schema_faults(&applied))?;
+    env.settle(admin::validation::masked_secrets(&before, &applied.doc))?;
     let mut reports = Reports::default();
     let mut findings = inspect(&before, &applied.doc);
     if env.force.has(admin::ForceFlag::Force) || findings.iter().all(|it| !it.is_error) {
