@@ -120,7 +120,7 @@ fn add_mail(call: &Call) -> Exit {
 
 fn run_add(call: &Call, channel: &Channel) -> Exit {
     let read =
-        |path: String| std::fs::read_to_string(&path).map_err(|error| format!("cannot read {path}: {error}"));
+        |path: String| admin::files::read_text(&path).map_err(|error| format!("cannot read {path}: {error}"));
     let options = Options {
         proxy: call.value(PROXY).as_deref().map(secret),
         headers: call.values(HEADER).iter().map(|header| secret(header)).collect(),

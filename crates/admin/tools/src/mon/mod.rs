@@ -134,7 +134,8 @@ fn run(parsed: &Parsed, command: &str, arguments: &[OsString]) -> ExitCode {
         };
     }
     let file = parsed.value("xml-file");
-    if shape.watch && file.is_none() {
+    let is_file = file.is_some() || matches!(Place::chosen(None), Ok(Place::File(_) | Place::Shadow(_)));
+    if shape.watch && !is_file {
         return screen::run(&shape, command, listener);
     }
     if listener.is_some() {
