@@ -323,7 +323,7 @@ mod tests {
         let kernel = std::thread::spawn(move || {
             let mut request = [0; 64];
             let mut answered = 0;
-            while crate::socket::receive(&far, &mut request).is_ok_and(|length| length > 0) {
+            while rustix::io::read(&far, &mut request).is_ok_and(|length| length > 0) {
                 let sequence = u32_at(&request, 8).unwrap();
                 let (entries, (entry_flags, end_flags, code)) =
                     if answered < faulty_answers { (1, fault) } else { (3, (0, 0, 0)) };

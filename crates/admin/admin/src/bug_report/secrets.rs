@@ -156,7 +156,7 @@ mod tests {
 
         for (name, _) in files {
             let text = String::from_utf8(read(&masked.0.join(name)).unwrap()).unwrap();
-            assert!(text.contains(PLACEHOLDER) && !text.contains("hush"), "{name}: {text}");
+            assert!(text.contains(REPORT_PLACEHOLDER) && !text.contains("hush"), "{name}: {text}");
         }
     }
 }
