@@ -29,6 +29,10 @@ impl Desk {
         std::fs::read_to_string(self.0.path().join(file)).unwrap()
     }
 
+    fn write(&self, file: &str, text: &str) {
+        std::fs::write(self.0.path().join(file), text).unwrap();
+    }
+
     /// Runs a command; `shadow` names the shadow CIB that it is to work on.
     fn run(&self, shadow: Option<&str>, words: &[&str], input: &str) -> Answer {
         let mut command = Command::new(PROGRAM);
@@ -442,4 +446,108 @@ fn an_old_configuration_takes_new_objects() {
         let tags = desk.run(None, &["cibadmin", "-C", "-o", "configuration", "-X", "<tags/>"], "");
         assert_eq!(tags.status, if schema == "pacemaker-1.2" { 78 } else { 0 });
     }
+}
+
+/// As crmsh 4.4.1 and Pacemaker 2.1.5 do it.
+#[test]
+fn a_forced_move_bans_the_present_node() {
+    for line in [
+        "crm resource move A n2 force",
+        "crm --force resource move A n2",
+        "crm_resource --move -r A -N n2 --force",
+    ] {
+        let desk = Desk::new();
+        desk.ok(None, "pcs property set stonith-enabled=false no-quorum-policy=ignore");
+        desk.ok(None, "pcs resource create A ocf:pacemaker:Dummy meta resource-stickiness=INFINITY");
+        desk.ok(None, "crm_simulate -L --in-place --node-up=n1 --node-up=n2");
+        assert_eq!(desk.ok(None, "crm_resource -Q -W -r A"), "n1\n");
+
+        desk.ok(None, line);
+        desk.ok(None, "crm_simulate -L --in-place");
+        assert_eq!(desk.ok(None, "crm_resource -Q -W -r A"), "n2\n", "{line}");
+
+        desk.ok(None, "crm_resource --clear -r A -N n1 --force");
+        assert!(!desk.text("cib.xml").contains("rsc_location"), "{line}");
+    }
+}
+
+#[test]
+fn the_difference_of_an_edited_copy_applies_to_a_cib_that_has_changed() {
+    let stamps = r#"<cib cib-last-written="Mon" update-origin="n1" update-user="root" have-quorum="1" "#;
+    let old = CIB.replace("<cib ", stamps).replace("3.9", "3.8");
+    let edits: [fn(String) -> String; 3] =
+        [|text| text, |text| text.replace("\"Mon\"", "\"Tue\""), |text| text.replace("3.8", "3.9")];
+
+    for edit in edits {
+        for line in ["cibadmin --patch -x patch.xml", "pcs cluster cib-push new.xml diff-against=old.xml"] {
+            let desk = Desk::new();
+            for file in ["cib.xml", "old.xml", "new.xml"] {
+                desk.write(file, &old);
+            }
+            desk.ok(None, "pcs -f new.xml resource create A ocf:pacemaker:Dummy");
+            assert!(desk.text("new.xml").starts_with(stamps));
+            desk.write("new.xml", &edit(desk.text("new.xml")));
+            let patch = desk.run(None, &["crm_diff", "-u", "-o", "old.xml", "-n", "new.xml"], "").out;
+            assert!(!patch.contains("epoch") && !patch.contains("Tue"), "{patch}");
+            desk.write("patch.xml", &patch);
+
+            desk.ok(None, "crm_attribute -n maintenance-mode -v true");
+            desk.ok(None, line);
+            let result = desk.text("cib.xml");
+            assert!(result.contains("id=\"A\"") && result.contains("maintenance-mode"), "{line}\n{result}");
+            assert_eq!(result.contains("pacemaker-3.9"), desk.text("new.xml").contains("pacemaker-3.9"));
+        }
+    }
+}
+
+#[test]
+fn masked_secrets_are_not_pushed() {
+    let desk = Desk::new();
+    desk.ok(None, "pcs resource create A ocf:pacemaker:Dummy passwd=hush1 fake=user=a,password=hush2");
+    desk.ok(None, "pcs alert create id=hook path=/bin/true");
+    desk.ok(None, "pcs alert recipient add hook value=https://example.com/hush3");
+    let stored = desk.text("cib.xml");
+    desk.write("old.xml", &stored);
+
+    for secret in ["hush1", "hush2", "https://example.com/hush3"] {
+        for placeholder in ["****", "******", "********"] {
+            desk.write("new.xml", &stored.replace(secret, placeholder));
+            for last in [&[][..], &["--config"], &["diff-against=old.xml"]] {
+                let answer = desk.run(None, &[&["pcs", "cluster", "cib-push", "new.xml"], last].concat(), "");
+                assert!(answer.status == 1 && answer.err.contains("placeholder"), "{secret}: {}", answer.err);
+                assert_eq!(desk.text("cib.xml"), stored);
+            }
+        }
+    }
+}
+
+#[test]
+fn masked_secrets_are_not_applied() {
+    let desk = Desk::new();
+    for placeholder in ["****", "******", "********"] {
+        for parameter in ["passwd=", "fake=user=a,password="] {
+            let text = format!("primitive A ocf:pacemaker:Dummy params {parameter}{placeholder}");
+            let answer = desk.run(None, &["apply", "-", "--yes", "--force"], &text);
+            assert!(answer.status != 0 && answer.err.contains("placeholder"), "{text}: {}", answer.err);
+            assert_eq!(desk.text("cib.xml"), CIB);
+        }
+    }
+}
+
+/// As in Pacemaker 2.1.5.
+#[test]
+fn crm_mon_shows_a_file_once() {
+    let desk = Desk::new();
+    desk.ok(None, "crm_shadow --batch --create t");
+    for shadow in [None, Some("t")] {
+        assert_eq!(desk.ok(shadow, "crm_mon").matches("Cluster Summary").count(), 1);
+    }
+}
+
+#[test]
+fn a_template_has_the_limit_of_other_input() {
+    let desk = Desk::new();
+    let words = ["notify", "add", "webhook", "http://127.0.0.1/", "--no-test", "--template", "/dev/zero"];
+    let answer = desk.run(None, &words, "");
+    assert!(answer.status != 0 && answer.err.contains("exceeds the limit"), "{}", answer.err);
 }

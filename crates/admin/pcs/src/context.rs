@@ -74,13 +74,18 @@ impl Context<'_> {
         self.sink.take(Message::Warning(text.into()));
     }
 
+    /// Warns of an option that is accepted, but changes nothing in this command line.
+    pub fn warn_of_no_effect(&mut self, option: &str) {
+        self.warn(format!("'{option}' has no effect here"));
+    }
+
     pub fn deprecated(&mut self, text: impl Into<String>) {
         self.sink.take(Message::Deprecation(text.into()));
     }
 
     /// Whether to behave as pcs 0.11 does.
     pub fn is_v011(&self) -> bool {
-        self.options.dialect == crate::dialect::Dialect::V011
+        self.options.dialect.is_v011()
     }
 
     pub fn force(&self) -> bool {

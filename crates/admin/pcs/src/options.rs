@@ -1,5 +1,6 @@
 //! The options of pcs, which may appear anywhere on the command line. (pcs(8), with the parsing rules of getopt.)
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 pub use admin::REQUEST_TIMEOUT_S;
@@ -122,10 +123,23 @@ impl From<Error> for OptionError {
     }
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Given {
+    value: String,
+    /// Whether the command has asked for this option. If it never does, the option has had no effect.
+    is_read: Cell<bool>,
+}
+
+impl Given {
+    fn new(value: String) -> Given {
+        Given { value, is_read: Cell::new(false) }
+    }
+}
+
 /// Options as given, each at most once.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Options {
-    given: BTreeMap<String, String>,
+    given: BTreeMap<String, Given>,
     wait: Option<String>,
     /// Chosen by the environment, not by an option.
     pub dialect: Dialect,
@@ -135,11 +149,18 @@ pub struct Options {
 
 impl Options {
     pub fn has(&self, name: &str) -> bool {
-        self.given.contains_key(name)
+        self.value(name).is_some()
     }
 
     pub fn value(&self, name: &str) -> Option<&str> {
-        self.given.get(name).map(String::as_str)
+        let given = self.given.get(name)?;
+        given.is_read.set(true);
+        Some(&given.value)
+    }
+
+    /// The options that have been given, but that nothing has asked for.
+    pub fn unread(&self) -> impl Iterator<Item = &str> {
+        self.given.iter().filter(|(_, given)| !given.is_read.get()).map(|(name, _)| name.as_str())
     }
 
     pub fn force(&self) -> bool {
@@ -157,7 +178,7 @@ impl Options {
 
     /// The options as command-line arguments.
     pub fn typed(&self) -> Vec<String> {
-        let one = |(name, value): (&String, &String)| match (name.as_str(), value.as_str()) {
+        let one = |(name, given): (&String, &Given)| match (name.as_str(), given.value.as_str()) {
             ("--wait", _) => self.wait.as_ref().map_or(name.clone(), |limit| format!("--wait={limit}")),
             (_, "") => name.clone(),
             (name, value) if name.starts_with("--") => format!("{name}={value}"),
@@ -168,7 +189,7 @@ impl Options {
 
     /// Adds an option that was taken from the command line before parsing.
     pub fn give(&mut self, name: &str, value: &str) {
-        self.given.insert(name.to_string(), value.to_string());
+        self.given.insert(name.to_string(), Given::new(value.to_string()));
     }
 
     pub fn file(&self) -> Option<&str> {
@@ -251,7 +272,7 @@ fn dashed(option: Opt) -> String {
 }
 
 fn put(options: &mut Options, name: &str, value: String) -> Result<(), OptionError> {
-    match options.given.insert(name.to_string(), value) {
+    match options.given.insert(name.to_string(), Given::new(value)) {
         None => Ok(()),
         Some(_) => Err(OptionError::Repeated(name.into())),
     }

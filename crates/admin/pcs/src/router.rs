@@ -166,6 +166,7 @@ pub fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     match find(words) {
         Some((command, used)) => check_options(context, command)
             .and_then(|()| run_command(context, command, words.get(used..).unwrap_or_default()))
+            .map(|()| warn_of_unread_options(context))
             .map_err(|failure| explain(context, failure, words.get(..used).unwrap_or_default())),
         None => Err(unknown(context, words)),
     }
@@ -274,6 +275,16 @@ fn check_options(context: &Context<'_>, command: &Command) -> Outcome {
         return Ok(());
     }
     Err(Failure::unsupported(&wrong, None))
+}
+
+/// Some options apply only to some forms of their command, and some are accepted only because earlier versions did.
+fn warn_of_unread_options(context: &mut Context<'_>) {
+    // The CIB file is opened before the command runs, and credentials are read only if a host asks for them.
+    let is_exempt = |name: &&str| ["-f", "-u", "-p"].contains(name) || ALWAYS.contains(name);
+    let unread = context.options.unread().filter(|name| !is_exempt(name));
+    for name in admin::report::strings(unread) {
+        context.warn_of_no_effect(&name);
+    }
 }
 
 /// The hint for syntax of older versions.

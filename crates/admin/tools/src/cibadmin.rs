@@ -12,7 +12,7 @@ use crate::output::{answer, verbatim};
 use crate::show_access::{self, Style};
 use crate::{err, out, out_raw};
 
-const TOOL: Tool = Tool {
+pub(crate) const TOOL: Tool = Tool {
     name: "cibadmin",
     about: "Query and edit the Cluster Information Base (CIB) as XML.",
     rest: "",
@@ -275,6 +275,7 @@ fn call(command: &str, parsed: &Parsed, mut input: Option<Document>) -> ExitCode
         "patch" => Operation::ApplyPatch,
         _ => Operation::Bump,
     };
+    warn_of_no_effect(parsed, command);
     let twin = input.as_ref().filter(|_| operation == Operation::Modify);
     if let Some(twin) = twin.and_then(|input| cib::with_a_twin(input.root_element())) {
         err(&format!(
@@ -292,6 +293,14 @@ fn call(command: &str, parsed: &Parsed, mut input: Option<Document>) -> ExitCode
         let root = doc.root();
         doc.append(root, "status");
     }
+    if operation == Operation::ApplyPatch
+        && let Some(patch) = input.as_mut().filter(|patch| cib::needs_root(patch))
+    {
+        match cib.query(None, flags::NO_CHILDREN) {
+            Ok(current) => cib::complete_root(patch, &current),
+            Err(error) => return failed(&error),
+        }
+    }
     let change = Change { operation, section, input: input.as_ref(), options: bits };
     match cib.change(&change) {
         Ok(answer) => {
@@ -305,6 +314,23 @@ fn call(command: &str, parsed: &Parsed, mut input: Option<Document>) -> ExitCode
             ExitCode::OK
         }
         Err(error) => failed(&error),
+    }
+}
+
+/// Warns of the options that do not apply to a command that changes the CIB.
+fn warn_of_no_effect(parsed: &Parsed, command: &str) {
+    parsed.warn_of_no_effect(&["no-children", "node-path"], command);
+    if command != "modify" {
+        parsed.warn_of_no_effect(&["allow-create", "score"], command);
+    }
+    if matches!(command, "erase" | "upgrade" | "bump") {
+        parsed.warn_of_no_effect(&["xml-file", "xml-pipe", "xml-text"], command);
+    }
+
+    if matches!(command, "erase" | "upgrade" | "bump" | "patch") {
+        parsed.warn_of_no_effect(&["scope", "xpath"], command);
+    } else if parsed.has("xpath") {
+        parsed.warn_of_no_effect(&["scope"], "xpath");
     }
 }
 

@@ -56,6 +56,17 @@ pub const ENTRIES: &[(&str, Entry)] = &[
     ("crm_report", bug_report::main),
 ];
 
+/// The option tables of the programs that edit the CIB.
+pub const EDITORS: &[options::Tool] = &[
+    cibadmin::TOOL,
+    resource::TOOL,
+    ticket::TOOL,
+    attribute::ATTRIBUTE,
+    attribute::FAILCOUNT,
+    attribute::MASTER,
+    attribute::STANDBY,
+];
+
 pub use mon::main as crm_mon;
 use output::{err, out, out_raw};
 

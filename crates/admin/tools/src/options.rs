@@ -57,6 +57,9 @@ const OLD_LETTERS: &[(char, &str)] =
 const WITHOUT_EFFECT: &[(&str, &str, &str)] = &[
     ("cibadmin", "node", "every node applies each change"),
     ("cibadmin", "host", "every node applies each change"),
+    ("cibadmin", "no-bcast", "every node applies each change"),
+    ("crm_failcount", "id", "a fail count is found by its name"),
+    ("crm_failcount", "lifetime", "a fail count always ends with the node's restart"),
     ("crm_attribute", "inhibit-policy-engine", "every change triggers the scheduler"),
     ("crm_ticket", "set-name", "tickets have no attribute sets"),
     ("crm_ticket", "nvpair", "ticket attributes have no IDs"),
@@ -95,6 +98,13 @@ impl Parsed {
             None => Err(format!(
                 "'{text}' is not a valid duration for --{long}: use for example 30s, 500ms or 5min"
             )),
+        }
+    }
+
+    /// Warns of each of these options that is given, because it does nothing together with the option `other`.
+    pub fn warn_of_no_effect(&self, options: &[&str], other: &str) {
+        for option in options.iter().filter(|option| self.has(option)) {
+            crate::err(&format!("Warning: --{option} has no effect with --{other}"));
         }
     }
 

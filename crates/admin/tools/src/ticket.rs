@@ -13,7 +13,7 @@ use crate::options::{Parsed, Tool, Value, opt, start};
 use crate::output::{answer, is_xml};
 use crate::{err, out, session};
 
-const TOOL: Tool = Tool {
+pub(crate) const TOOL: Tool = Tool {
     name: "crm_ticket",
     about: "Query and manage the tickets of a multi-site cluster.",
     rest: "",
@@ -123,6 +123,13 @@ fn run(parsed: &Parsed) -> Result<(), ExitCode> {
         ));
         return Err(if command == "cleanup" { ExitCode::INSUFFICIENT_PRIV } else { ExitCode::UNSAFE });
     }
+    if command != "get-attr" {
+        parsed.warn_of_no_effect(&["default"], command);
+    }
+    if !parsed.has("set-attr") {
+        parsed.warn_of_no_effect(&["attr-value"], command);
+    }
+
     match command {
         "query-xml" => query(&doc, ticket),
         "constraints" => constraints(&doc, ticket),

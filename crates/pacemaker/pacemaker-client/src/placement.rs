@@ -123,6 +123,15 @@ pub fn clear(doc: &mut Document, resource: &str, node: Option<&str>) -> Vec<Stri
     removed
 }
 
+/// Removes what [`prefer`] wrote for a resource, whichever node it names. Returns the id.
+pub fn clear_preference(doc: &mut Document, resource: &str) -> Option<String> {
+    let top = constraints(doc);
+    let id = format!("cli-prefer-{resource}");
+    let constraint = doc.find_id(top, &id).filter(|found| doc.attr(*found, "rsc") == Some(resource))?;
+    doc.remove(constraint);
+    Some(id)
+}
+
 /// Whether a constraint names this node. Node names are compared without regard to case.
 fn is_about(doc: &Document, constraint: NodeId, node: &str) -> bool {
     let named = doc.attr(constraint, "node").or_else(|| {

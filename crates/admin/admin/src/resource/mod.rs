@@ -48,7 +48,7 @@ pub use history::{
 pub use manage::{Manage, ManageReport, manage, unmanage};
 pub use meta::{KNOWN_META, MetaReport, MetaScope, UpdateMeta, set_utilization, unknown_meta, update_meta};
 pub use moving::{
-    Clear, Expiry, Move, MoveAutoclean, MoveReport, Source, ban, clear, move_autoclean, move_with_constraint,
+    Clear, Expiry, Move, MoveAutoclean, MoveReport, Rules, ban, clear, move_autoclean, move_with_constraint,
     simulate_move,
 };
 pub use operation::{

@@ -109,20 +109,21 @@ impl Expiry {
     }
 }
 
-/// How a move to a named node treats the nodes on which the resource is active now.
+/// The upstream program whose rules a request follows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Source {
-    /// Refuse if the resource is only on that node, or if it is unclear which instance should move.
+pub enum Rules {
+    /// Refuses a move to the resource's only node, a move for which it is unclear which instance is meant, resources inside
+    /// clones and bundles, and unknown nodes.
     #[default]
-    MustBeUnambiguous,
-    /// Refuse if the resource is only on that node.
-    MustDiffer,
-    Ignore,
-    /// If the resource is on exactly one other node, ban it from there as well.
-    Ban,
+    Pcs,
+    /// Refuses only a move to the resource's only node, unless it is forced.
+    CrmResource,
+    /// Refuses none of these.
+    Crm,
 }
 
-/// The request of [`move_with_constraint`] and [`ban`].
+/// The request of [`move_with_constraint`] and [`ban`]. It has what the user has typed; what that means is decided here for
+/// all front ends.
 #[derive(Debug, Clone, Default)]
 pub struct Move {
     pub id: String,
@@ -130,9 +131,9 @@ pub struct Move {
     pub node: Option<String>,
     pub promoted_only: bool,
     pub until: Option<Expiry>,
-    pub source: Source,
-    /// Accept fence devices, resources inside clones and bundles, any role and any node name.
-    pub lenient: bool,
+    /// A move to a node also bans the resource from the one on which it runs, so that even an infinite stickiness yields.
+    pub is_forced: bool,
+    pub rules: Rules,
     pub wait: Wait,
 }
 
@@ -155,8 +156,9 @@ pub struct Clear {
     /// With `expired_only`: only constraints on the promoted role.
     pub promoted_only: bool,
     pub expired_only: bool,
-    /// As [`Move::lenient`].
-    pub lenient: bool,
+    /// With a node: the constraint of a move is removed even if it names another node.
+    pub is_forced: bool,
+    pub rules: Rules,
     pub wait: Wait,
 }
 
@@ -169,16 +171,17 @@ enum Verb {
 
 impl Move {
     fn check(&self, doc: &Document, verb: Verb) -> Reports {
+        let is_strict = self.rules == Rules::Pcs;
         let mut reports = Reports::default();
         match Resource::find(doc, &self.id) {
             None => reports.push(missing(doc, &self.id, ANY)),
-            Some(_) if self.lenient => {}
+            Some(_) if !is_strict => {}
             Some(resource) => {
                 reports.extend(resource.is_fence_device().then(fence_device_deprecated));
                 reports.extend(check_target(resource, verb, self.promoted_only).map(Report::new));
             }
         }
-        let unknown = self.node.as_ref().filter(|node| !self.lenient && !nodes::names(doc).contains(node));
+        let unknown = self.node.as_ref().filter(|node| is_strict && !nodes::names(doc).contains(node));
         reports.extend(unknown.map(|node| common::unknown_node(doc, node)));
         reports
     }
@@ -203,13 +206,10 @@ impl Move {
         }))
     }
 
-    /// Applies [`Move::source`], and returns the node from which the resource must be banned as well.
+    /// Checks where the resource runs now, and returns the node from which the resource must be banned as well.
     fn check_source(&self, doc: &Document, destination: &str) -> Result<Option<String>, Error> {
-        if self.source == Source::Ignore {
-            return Ok(None);
-        }
         let roles = State::of(doc).active(&self.id);
-        let is_strict = self.source == Source::MustBeUnambiguous;
+        let is_strict = self.rules == Rules::Pcs;
         // Any instance of a clone may move; but once an instance is promoted, that one is meant.
         let by_role = self.promoted_only || (is_strict && !roles.promoted.is_empty());
         let is_clone = Resource::find(doc, &self.id).is_some_and(|found| found.is(Kind::Clone));
@@ -220,8 +220,8 @@ impl Move {
         };
         let resource_id = self.id.clone();
         match *Vec::from_iter(nodes).as_slice() {
-            [only] if self.source == Source::Ban => Ok((only != destination).then(|| only.to_string())),
-            [only] if only == destination => {
+            [only] if self.is_forced => Ok((only != destination).then(|| only.to_string())),
+            [only] if only == destination && self.rules != Rules::Crm => {
                 Err(Error::failed(MoveReport::AlreadyThere { resource_id, node: only.into() }))
             }
             [_, _, ..] if is_strict && (by_role || !is_clone) => {
@@ -343,17 +343,23 @@ fn wait_until(
 /// # Errors
 /// If validation fails or the change is refused.
 pub fn clear(env: &mut Env<'_>, request: &Clear) -> Result<(), Error> {
-    let Clear { promoted_only, expired_only, lenient, wait, .. } = *request;
+    let Clear { promoted_only, expired_only, is_forced, rules, wait, .. } = *request;
     let (id, node) = (request.id.as_deref(), request.node.as_deref());
     env.check_wait(wait)?;
     let removed = env.change(|env, doc| {
         if let Some(id) = id {
             let target =
-                Move { id: id.into(), node: request.node.clone(), promoted_only, lenient, ..Move::default() };
+                Move { id: id.into(), node: request.node.clone(), promoted_only, rules, ..Move::default() };
             env.settle(target.check(doc, Verb::Clear))?;
         }
         Ok(match id {
-            Some(id) if !expired_only => placement::clear(doc, id, node),
+            Some(id) if !expired_only => {
+                let mut removed = placement::clear(doc, id, node);
+                if is_forced {
+                    removed.extend(placement::clear_preference(doc, id));
+                }
+                removed
+            }
             _ => placement::clear_expired(doc, id, node, promoted_only, sys::clock::now_s()),
         })
     })?;

@@ -15,10 +15,11 @@ use crate::options::{Parsed, Tool, Value, opt, start};
 use crate::{err, list_options, session};
 use target::{Names, Target};
 
+pub(crate) use single::{FAILCOUNT, MASTER, STANDBY};
 pub use single::{crm_failcount, crm_master, crm_standby};
 pub use updater::attrd_updater;
 
-const ATTRIBUTE: Tool = Tool {
+pub(crate) const ATTRIBUTE: Tool = Tool {
     name: "crm_attribute",
     about: "Query and manage node attributes, cluster options and defaults.",
     rest: "",
@@ -168,6 +169,13 @@ fn attribute(parsed: &Parsed) -> Result<(), ExitCode> {
         ));
     }
     let is_of_node = matches!(section, "nodes" | "status");
+    if let Some(change) = parsed.last_of(&["update", "delete"]) {
+        parsed.warn_of_no_effect(&["default", "all"], change);
+        if !is_of_node {
+            parsed.warn_of_no_effect(&["node"], &format!("type={section}"));
+        }
+    }
+
     let target = Target {
         tool: "crm_attribute",
         names,

@@ -15,7 +15,7 @@ use crate::{err, out, session};
 const NODE: Opt = opt("node", Some('N'), Value::Required("NODE"), "Node name (default: the local node)");
 const LIFETIME: Opt = opt("lifetime", Some('l'), Value::Required("LIFETIME"), "forever or reboot");
 
-const STANDBY: Tool = Tool {
+pub(crate) const STANDBY: Tool = Tool {
     name: "crm_standby",
     about: "Query or change a node's standby state. A node in standby runs no resources.",
     rest: "",
@@ -33,7 +33,7 @@ const STANDBY: Tool = Tool {
     )],
 };
 
-const MASTER: Tool = Tool {
+pub(crate) const MASTER: Tool = Tool {
     name: "crm_master",
     about: "Query or change a resource's promotion score (see crm_attribute --promotion).",
     rest: "",
@@ -57,7 +57,7 @@ const MASTER: Tool = Tool {
     )],
 };
 
-const FAILCOUNT: Tool = Tool {
+pub(crate) const FAILCOUNT: Tool = Tool {
     name: "crm_failcount",
     about: "Query or reset the fail count of a resource.",
     rest: "",

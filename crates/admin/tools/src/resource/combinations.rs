@@ -33,12 +33,12 @@ const APPLIES_TO: &[(&str, &[&str])] = &[
     ("element", PARAMETERS),
     ("interval", &["cleanup"]),
     ("lifetime", &["move", "ban"]),
-    ("master", &["move", "ban"]),
+    ("master", &["move", "ban", "expired"]),
     ("meta", PARAMETERS),
     ("nvpair", PARAMETERS),
     ("operation", &["cleanup"]),
     ("parameter-value", &["set-parameter", "set-property"]),
-    ("promoted", &["move", "ban"]),
+    ("promoted", &["move", "ban", "expired"]),
     ("recursive", &["set-parameter", "constraints", "stack"]),
     ("resource-type", &["delete"]),
     ("set-name", PARAMETERS),
@@ -100,12 +100,31 @@ pub(super) fn check(parsed: &Parsed) -> Result<(), ExitCode> {
         refuse_remote_node(command, node)?;
     }
     let Some(command) = command else { return Ok(()) };
+    warn_of_no_effect(parsed, command);
+    Ok(())
+}
+
+fn warn_of_no_effect(parsed: &Parsed, command: &str) {
+    let command = if parsed.has("expired") { "expired" } else { command };
     for (option, commands) in APPLIES_TO {
-        if parsed.has(option) && !commands.contains(&command) {
-            err(&format!("Warning: --{option} has no effect with --{command}"));
+        if !commands.contains(&command) {
+            parsed.warn_of_no_effect(&[option], command);
         }
     }
-    Ok(())
+
+    let ignored: &[&str] = match command {
+        "set-parameter" | "delete-parameter" => &["node", "host"],
+        "set-property" | "delete" => &["node", "host", "force"],
+        "ban" | "expired" | "fail" => &["force"],
+        _ => &[],
+    };
+    parsed.warn_of_no_effect(ignored, command);
+
+    if PARAMETERS.contains(&command) && parsed.has("element") {
+        parsed.warn_of_no_effect(&["meta", "utilization", "set-name", "nvpair", "recursive"], "element");
+    } else if PARAMETERS.contains(&command) && parsed.has("meta") {
+        parsed.warn_of_no_effect(&["utilization"], "meta");
+    }
 }
 
 fn contradiction(parsed: &Parsed, command: Option<&str>) -> Option<String> {

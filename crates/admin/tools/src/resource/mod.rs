@@ -28,7 +28,7 @@ use crate::options::{Parsed, Tool, Value, opt, start};
 use crate::session;
 use crate::{err, list_options};
 
-const TOOL: Tool = Tool {
+pub(crate) const TOOL: Tool = Tool {
     name: "crm_resource",
     about: "Perform tasks related to cluster resources.",
     rest: "",

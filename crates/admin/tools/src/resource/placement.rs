@@ -1,7 +1,7 @@
 //! `crm_resource --move`, `--ban` and `--clear`.
 
 use admin::client_store::ClientFailure;
-use admin::resource::{self, Clear, Expiry, Move, MoveReport, Source};
+use admin::resource::{self, Clear, Expiry, Move, MoveReport, Rules};
 use base::ExitCode;
 use pacemaker_client::placement;
 use scheduler::ClusterState;
@@ -24,6 +24,10 @@ fn expiry(parsed: &Parsed) -> Result<Option<Expiry>, ExitCode> {
     Ok(Some(end))
 }
 
+fn is_promoted(parsed: &Parsed) -> bool {
+    parsed.has("promoted") || parsed.has("master")
+}
+
 pub(super) fn place(parsed: &Parsed, id: &str, is_ban: bool) -> Result<(), ExitCode> {
     let (mut store, before) = open()?;
     refuse_instance(&before, id)?;
@@ -31,10 +35,10 @@ pub(super) fn place(parsed: &Parsed, id: &str, is_ban: bool) -> Result<(), ExitC
     let request = Move {
         id: id.into(),
         node: named_node(&session::cluster(&before), parsed)?,
-        promoted_only: parsed.has("promoted") || parsed.has("master"),
+        promoted_only: is_promoted(parsed),
         until: expiry(parsed)?,
-        source: if parsed.has("force") { Source::Ban } else { Source::MustDiffer },
-        lenient: true,
+        is_forced: parsed.has("force"),
+        rules: Rules::CrmResource,
         ..Move::default()
     };
     let operation = if is_ban { resource::ban } else { resource::move_with_constraint };
@@ -88,8 +92,10 @@ pub(super) fn clear(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
     let request = Clear {
         id: id.map(str::to_string),
         node: named_node(&ClusterState::read(doc.clone(), &session::options()), parsed)?,
+        promoted_only: parsed.has("expired") && is_promoted(parsed),
         expired_only: parsed.has("expired"),
-        lenient: true,
+        is_forced: parsed.has("force"),
+        rules: Rules::CrmResource,
         ..Clear::default()
     };
     let ((), reports) = store.run(|env| resource::clear(env, &request)).map_err(other_failure)?;

@@ -1,7 +1,7 @@
 //! Starting, stopping and moving resources.
 
 use admin::resource::attribute::{self, AttributeReport};
-use admin::resource::{self, Clear, Expiry, Move, Source};
+use admin::resource::{self, Clear, Expiry, Move, MoveReport, Rules};
 use base::Role;
 
 use super::{ResourceError, expand, find, without_empty_node};
@@ -70,11 +70,14 @@ pub(super) fn maintenance(shell: &mut Shell, words: &[String]) -> Result<(), Err
     set_meta(shell, std::slice::from_ref(id), "maintenance", value)
 }
 
-/// Parses `<rsc> [<node>] [<lifetime>] [force]`. The second result is whether the move is forced.
-fn move_request(shell: &Shell, words: &[String]) -> Result<(Move, bool), Error> {
+fn is_force(word: &str) -> bool {
+    matches!(word, "force" | "--force")
+}
+
+/// Parses `<rsc> [<node>] [<lifetime>] [force]`.
+fn move_request(shell: &Shell, words: &[String]) -> Result<Move, Error> {
     let words = without_empty_node(words);
-    let (force, words): (Vec<&String>, Vec<&String>) =
-        words.iter().partition(|word| matches!(word.as_str(), "force" | "--force"));
+    let (force, words): (Vec<&String>, Vec<&String>) = words.iter().partition(|word| is_force(word));
     let doc = shell.load()?.1;
     let is_lifetime = |word: &str| Expiry::after(word).is_ok() && known_name(&doc, word).is_err();
     let (id, node, lifetime) = match *words.as_slice() {
@@ -88,26 +91,35 @@ fn move_request(shell: &Shell, words: &[String]) -> Result<(Move, bool), Error> 
     let until = lifetime.map(expiry).transpose()?;
     find(&doc, id)?;
     let node = node.map(|node| known_name(&doc, node)).transpose()?;
-    let request =
-        Move { id: id.clone(), node, until, source: Source::Ignore, lenient: true, ..Move::default() };
-    Ok((request, shell.force || !force.is_empty()))
+    let is_forced = shell.force || !force.is_empty();
+    Ok(Move { id: id.clone(), node, until, is_forced, rules: Rules::Crm, ..Move::default() })
 }
 
 pub(super) fn move_to(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
-    let (request, is_forced) = move_request(shell, words)?;
+    let request = move_request(shell, words)?;
     let id = &request.id;
-    if request.node.is_none() && !is_forced {
+    if request.node.is_none() && !request.is_forced {
         return Err(ResourceError::NoTargetNode(id.clone()).into());
     }
-    let (node, _) = shell.store()?.run(|env| resource::move_with_constraint(env, &request))?;
+
+    let (node, reports) = shell.store()?.run(|env| resource::move_with_constraint(env, &request))?;
     let direction = if request.node.is_some() { "to" } else { "away from" };
     info(&format!("Move constraint created for {id} {direction} {node}"));
+    for report in reports.iter().filter(|_| request.node.is_some()) {
+        if let Some(MoveReport::Banned { node, .. }) = report.kind() {
+            info(&format!("Ban constraint created for {id} on {node}"));
+        }
+    }
     info(&format!("Use `crm resource clear {id}` to remove this constraint"));
     Ok(())
 }
 
 pub(super) fn ban(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
-    let (request, _) = move_request(shell, words)?;
+    let request = move_request(shell, words)?;
+    if words.iter().any(|word| is_force(word)) {
+        warn("'force' has no effect on a ban");
+    }
+
     let (node, _) = shell.store()?.run(|env| resource::ban(env, &request))?;
     info(&format!("Ban constraint created for {} on {node}", request.id));
     info(&format!("Use `crm resource clear {}` to remove this constraint", request.id));
@@ -118,8 +130,12 @@ pub(super) fn clear(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let words = without_empty_node(words);
     let (ids, node) = words.split_at_checked(1).ok_or(Error::BadArguments)?;
     for id in expand(shell, ids)? {
-        let request =
-            Clear { id: Some(id.clone()), node: node.first().cloned(), lenient: true, ..Clear::default() };
+        let request = Clear {
+            id: Some(id.clone()),
+            node: node.first().cloned(),
+            rules: Rules::Crm,
+            ..Clear::default()
+        };
         shell.store()?.run(|env| resource::clear(env, &request))?;
         info(&format!("Removed migration constraints for {id}"));
     }

@@ -100,7 +100,8 @@ pub(super) static LEVEL: Level = Level::new(
             .details(
                 "Creates a location constraint, which stays until 'clear' removes it or its lifetime\n\
                  ends. The lifetime is an ISO 8601 duration. Without a node, the resource is banned\n\
-                 from its current node; this requires 'force'.\n\nExample:\n  move vip node2 PT10M",
+                 from its current node; this requires 'force'. With a node, 'force' adds that ban,\n\
+                 so that even a resource with infinite stickiness moves.\n\nExample:\n  move vip node2 PT10M",
             ),
         Command::new("ban", MOVE_SYNTAX, "Ban a resource from a node", control::ban)
             .arguments(1, 4)

@@ -25,6 +25,11 @@ pub(super) fn start(context: &mut Context<'_>, words: &[String]) -> Outcome {
 
 pub(super) fn stop(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let target = target(context, words)?;
+    // A stop always waits, so only a limit is lost.
+    if let Some(Some(limit)) = context.options.wait() {
+        context.warn_of_no_effect(&format!("--wait={limit}"));
+    }
+
     let component = match (context.options.has("--pacemaker"), context.options.has("--corosync")) {
         (true, false) => Component::Pacemaker,
         (false, true) => Component::Corosync,

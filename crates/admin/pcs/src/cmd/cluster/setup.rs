@@ -13,8 +13,10 @@ pub(super) fn setup(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     let has = |name| context.options.has(name);
-    let (is_file, overwrite) = (has("--corosync_conf"), has("--overwrite"));
-    let (no_keys_sync, no_cluster_uuid) = (has("--no-keys-sync"), has("--no-cluster-uuid"));
+    let is_file = has("--corosync_conf");
+    let overwrite = is_file && has("--overwrite");
+    let no_keys_sync = !is_file && has("--no-keys-sync");
+    let no_cluster_uuid = has("--no-cluster-uuid");
     // Writing a file starts and enables nothing. The other two options are accepted, because scripts may have them.
     if is_file && (has("--enable") || has("--start")) {
         let list = quoted_list(["--enable", "--no-keys-sync", "--start", "--wait"]);

@@ -66,14 +66,18 @@ pub(super) fn move_with_constraint(context: &mut Context<'_>, words: &[String]) 
 }
 
 pub(super) fn clear(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    let Placement { id, node, .. } = Placement::read(words, "clear")?;
+    let Placement { id, node, lifetime } = Placement::read(words, "clear")?;
+    if lifetime.is_some() {
+        context.warn_of_no_effect("lifetime");
+    }
+
     let request = Clear {
         id: Some(id.into()),
         node: node.cloned(),
         promoted_only: promoted_only(context),
         expired_only: context.options.has("--expired"),
-        lenient: false,
         wait: context.wait_limit()?,
+        ..Clear::default()
     };
     Ok(resource::clear(&mut context.env(), &request)?)
 }
@@ -86,6 +90,9 @@ pub(super) fn move_resource(context: &mut Context<'_>, words: &[String]) -> Outc
     }
     if context.options.file().is_some() {
         return Err(Failure::unsupported(&["-f"], Some(crate::router::CHANGED)));
+    }
+    if context.options.has("--autodelete") {
+        context.deprecated("'--autodelete' is not needed: the constraint is removed by default");
     }
     context.need_live()?;
     let Move { id, node, promoted_only, wait, .. } = request(context, parsed)?;
