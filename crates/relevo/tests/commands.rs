@@ -3,6 +3,8 @@
 //!
 //! The cases and their expected output come from the external suite, never from Relevo's own output.
 
+mod listings;
+mod options;
 mod patches;
 mod suite;
 mod transcript;

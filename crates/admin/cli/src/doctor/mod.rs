@@ -136,6 +136,7 @@ fn run(call: &Call) -> i32 {
         true => {
             let (findings, changes) = resources::before_migration();
             warnings.extend(changes);
+            warnings.extend(resources::changing_listings());
             findings
         }
         false if snapshot::live::is_remote_host() => remote_host(is_live),
@@ -532,7 +533,12 @@ fn services(
 
 /// Interfaces from which the network manager would remove virtual IPs, if any.
 fn network() -> Vec<Check> {
-    let links = Rtnl::open().and_then(|mut kernel| kernel.links()).unwrap_or_default();
+    let links = match Rtnl::open().and_then(|mut kernel| kernel.links()) {
+        Ok(links) => links,
+        Err(error) => {
+            return vec![failed(format!("the interfaces of this host are unknown: {error}"), "ip link")];
+        }
+    };
     let forgetful = links.iter().filter(|link| !link.is_loopback()).filter_map(|link| {
         let file = networkd::forgetful(Path::new("/"), link.index)?;
         let text = format!(

@@ -71,6 +71,23 @@ fn preview(cib: &Document, findings: &mut Vec<Check>) -> Vec<String> {
         .collect()
 }
 
+/// A warning if the installed pcs prints other listings than Relevo's will.
+pub(super) fn changing_listings() -> Option<String> {
+    const TIMEOUT: Duration = Duration::from_secs(30);
+    let old_version = |program: &str| {
+        let answer = sys::Spawn::new(program).arg("--version").run(TIMEOUT).ok()?;
+        let version = answer.stdout_text().trim().to_string();
+        (version.starts_with("0.10.") || version.starts_with("0.11.")).then_some(version)
+    };
+
+    let version = ["pcs", "/usr/sbin/pcs"].into_iter().find_map(old_version)?;
+    Some(format!(
+        "pcs {version} is installed, and Relevo's pcs prints its listings as 0.12 does; to keep those \
+         of 0.11 for scripts, set {}=0.11 in their environment or in /etc/environment",
+        pcs::dialect::VARIABLE
+    ))
+}
+
 fn check_corosync() -> Result<(), String> {
     let map = corosync::daemon::read_config(Path::new(CONFIGURATION)).map_err(|error| error.to_string())?;
     corosync::daemon::check_content(&map).map_err(|error| error.to_string())

@@ -16,6 +16,7 @@ pub(super) fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let format = Format::of(context)?;
     let doc = context.load()?;
     let shown = match format {
+        Format::Text if context.is_v011() => super::text_v011::alerts(&doc).join("\n"),
         Format::Text => lines(&doc).join("\n"),
         Format::Json => export::json_indented(&alert::config(&doc)),
         Format::Cmd => export::commands(&alert::all(&doc).flat_map(commands).collect::<Vec<_>>()),

@@ -72,7 +72,7 @@ fn local_time(time: SystemTime) -> Option<String> {
 fn view(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [number] = words else { return Err(Failure::USAGE) };
     let doc = checkpoint::read(&context.paths, number).map_err(admin::Error::from)?;
-    let lines = cib_lines(&doc);
+    let lines = cib_lines(&doc, context.options.dialect);
     context.lines(&lines);
     Ok(())
 }
@@ -86,9 +86,10 @@ struct Listing {
 impl Listing {
     /// `name` is `live` or the number of a checkpoint.
     fn load(context: &mut Context<'_>, name: &str) -> Result<Listing, String> {
+        let dialect = context.options.dialect;
         let listing = |title, doc| Listing {
             title,
-            text: cib_lines(&doc).into_iter().map(|line| line + "\n").collect(),
+            text: cib_lines(&doc, dialect).into_iter().map(|line| line + "\n").collect(),
         };
         if name == "live" {
             let doc = context.load().map_err(|_| "unable to read live configuration")?;

@@ -6,8 +6,9 @@ use admin::rule::Dates;
 use cib_model::nodes;
 use xml::Document;
 
-use super::{alert_config, constraint, defaults, level_config, property, quorum, resource, tag};
+use super::{alert_config, constraint, defaults, level_config, property, quorum, resource, tag, text_v011};
 use crate::context::Context;
+use crate::dialect::Dialect;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
 
@@ -35,7 +36,7 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let doc = resource::config::shown(context)?;
     let mut lines = vec![format!("Cluster Name: {}", cluster_name(context, &doc))];
     lines.extend(node_lines(context, &doc));
-    let parts = cib_lines(&doc);
+    let parts = cib_lines(&doc, context.options.dialect);
     lines.extend((!parts.is_empty()).then(String::new));
     lines.extend(parts);
     if context.store.is_live() && !context.options.has("--corosync_conf") {
@@ -44,8 +45,10 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     if has_corosync_conf(context) {
         let text = admin::files::read_text(&context.paths.corosync_conf).unwrap_or_default();
-        let quorum: Vec<String> =
-            corosync_conf::Section::parse(&text).iter().flat_map(quorum::lines).collect();
+        let quorum: Vec<String> = corosync_conf::Section::parse(&text)
+            .iter()
+            .flat_map(|conf| quorum::lines(conf, context.options.dialect))
+            .collect();
         if !quorum.is_empty() {
             lines.extend([String::new(), "Quorum:".into()]);
             lines.extend(quorum.iter().map(|line| format!("  {line}")));
@@ -55,9 +58,10 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     Ok(())
 }
 
-/// Whether corosync.conf belongs to the CIB that is shown. A CIB file may come from another cluster.
+/// Whether corosync.conf belongs to the CIB that is shown. A CIB file may come from another cluster, but
+/// pcs 0.11 disregards that.
 fn has_corosync_conf(context: &Context<'_>) -> bool {
-    context.store.is_live() || context.options.has("--corosync_conf")
+    context.store.is_live() || context.options.has("--corosync_conf") || context.is_v011()
 }
 
 /// The name in corosync.conf takes precedence, because the property is only a copy that may be stale.
@@ -68,7 +72,11 @@ pub(super) fn cluster_name(context: &Context<'_>, doc: &Document) -> String {
 }
 
 /// The whole configuration in a CIB.
-pub(super) fn cib_lines(doc: &Document) -> Vec<String> {
+pub(super) fn cib_lines(doc: &Document, dialect: Dialect) -> Vec<String> {
+    if dialect.is_v011() {
+        return text_v011::cib_lines(doc);
+    }
+
     let mut lines = Vec::new();
     for (title, part) in parts(doc).into_iter().filter(|(_, part)| !part.is_empty()) {
         lines.extend((!lines.is_empty()).then(String::new));
@@ -94,9 +102,9 @@ fn parts(doc: &Document) -> [(&'static str, Vec<String>); 9] {
     let below = |lines: Vec<String>| lines.into_iter().map(|line| format!("  {line}")).collect();
     let defaults = |section| below(defaults::lines(doc, section, true, true, Dates::AsWritten));
     [
-        ("Resources:", below(resource::config::config_lines(doc, false))),
-        ("Stonith Devices:", below(resource::config::config_lines(doc, true))),
-        ("Fencing Levels:", below(level_config::lines(doc))),
+        ("Resources:", below(resource::config::config_lines(doc, false, Dialect::V012))),
+        ("Stonith Devices:", below(resource::config::config_lines(doc, true, Dialect::V012))),
+        ("Fencing Levels:", level_config::indented_lines(doc, Dialect::V012)),
         ("", constraint::show::all_lines(doc)),
         ("Alerts:", below(alert_config::lines(doc))),
         ("Resources Defaults:", defaults(Section::Resources)),

@@ -8,6 +8,7 @@ use xml::{Document, Element};
 
 use super::text_v011;
 use crate::context::Context;
+use crate::dialect::Dialect;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
@@ -145,8 +146,11 @@ fn config(context: &mut Context<'_>, words: &[String], section: Section) -> Outc
     let with_expired = all || dates == Dates::AsWritten;
     let doc = context.load()?;
     let shown = match format {
-        Format::Text if context.is_v011() => text_v011::defaults(&doc, section).join("\n"),
-        Format::Text => lines(&doc, section, full, with_expired, dates).join("\n"),
+        Format::Text => match context.options.dialect {
+            Dialect::Puppet => text_v011::puppet_defaults(&doc, section).join("\n"),
+            Dialect::V011 => text_v011::defaults(&doc, section, full, with_expired, dates).join("\n"),
+            Dialect::V012 => lines(&doc, section, full, with_expired, dates).join("\n"),
+        },
         Format::Json => export::json_line(&defaults::config(&doc, section, with_expired, dates)),
         Format::Cmd => commands(&doc, section, with_expired),
     };

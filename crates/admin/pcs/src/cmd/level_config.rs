@@ -5,6 +5,7 @@ use admin::fencing::level::{self, Level, Target};
 use xml::Document;
 
 use crate::context::Context;
+use crate::dialect::Dialect;
 use crate::format::Format;
 use crate::report::Outcome;
 
@@ -19,12 +20,27 @@ fn by_type(doc: &Document) -> [(&'static str, &'static str, Vec<Level<'_>>); 3] 
 }
 
 /// `Target (node): n1` and its levels.
-pub fn lines(doc: &Document) -> Vec<String> {
-    layout(doc, |title, target| format!("Target ({title}): {target}"), ": ", " ")
+pub fn lines(doc: &Document, dialect: Dialect) -> Vec<String> {
+    if !dialect.is_v011() {
+        return layout(doc, dialect, |title, target| format!("Target ({title}): {target}"), ": ", " ");
+    }
+
+    let head = |title: &str, target: &Target| match target {
+        Target::Pattern(_) => format!("Target ({title}): {target}"),
+        _ => format!("Target: {target}"),
+    };
+    layout(doc, dialect, head, " - ", ",")
+}
+
+/// The levels as they follow a list of fence devices.
+pub fn indented_lines(doc: &Document, dialect: Dialect) -> Vec<String> {
+    let indent = if dialect.is_v011() { " " } else { "  " };
+    lines(doc, dialect).into_iter().map(|line| format!("{indent}{line}")).collect()
 }
 
 fn layout(
     doc: &Document,
+    dialect: Dialect,
     head: impl Fn(&str, &Target) -> String,
     before: &str,
     between: &str,
@@ -34,7 +50,9 @@ fn layout(
         levels.sort_by_cached_key(|level| {
             let (Target::Node(value) | Target::Pattern(value) | Target::Attribute { value, .. }) =
                 &level.target;
-            (value.clone(), level.target.to_string(), level.index)
+            // pcs 0.11 orders attributes by their names, and 0.12 by their values.
+            let first = if dialect.is_v011() { None } else { Some(value.clone()) };
+            (first, level.target.to_string(), level.index)
         });
         for levels in levels.chunk_by(|one, next| one.target == next.target) {
             lines.extend(levels.first().map(|level| head(title, &level.target)));
@@ -60,10 +78,7 @@ pub(super) fn config(context: &mut Context<'_>, _: &[String]) -> Outcome {
     let format = Format::of(context)?;
     let doc = context.load()?;
     let text = match format {
-        Format::Text if context.is_v011() => {
-            layout(&doc, |_, target| format!("Target: {target}"), " - ", ",").join("\n")
-        }
-        Format::Text => lines(&doc).join("\n"),
+        Format::Text => lines(&doc, context.options.dialect).join("\n"),
         Format::Json => json_line(&level::config(&doc)),
         Format::Cmd => commands(&as_commands(&doc)),
     };

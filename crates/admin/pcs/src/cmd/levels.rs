@@ -179,8 +179,11 @@ fn clear(context: &mut Context<'_>, words: &[String]) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cmd::level_config::lines as level_lines;
     use crate::testing::{cib, run};
+
+    fn level_lines(doc: &xml::Document) -> Vec<String> {
+        crate::cmd::level_config::lines(doc, crate::dialect::Dialect::V012)
+    }
 
     #[test]
     fn levels_are_added_and_removed() {

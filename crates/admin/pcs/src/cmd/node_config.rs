@@ -25,7 +25,7 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String], kind: &str) -> O
             return Err(Failure::usage(format!("Unable to find a node: {wanted}")));
         }
     }
-    if kind == "utilization" && format == Format::Text {
+    if kind == "utilization" && format == Format::Text && !context.is_v011() {
         admin::node::warn_if_utilization_unused(&mut context.env(), &doc);
     }
     let output = match format {

@@ -1,6 +1,6 @@
 //! `pcs property`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use admin::export::{self, sets};
 use admin::property;
@@ -79,6 +79,9 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::usage(format!("Only one of {} can be used", quoted_list(given))));
     }
     let format = Format::of(context)?;
+    if format == Format::Text && context.is_v011() {
+        return config_v011(context, words);
+    }
     if context.options.has("--defaults") {
         context.deprecated("Option --defaults is deprecated. Run 'pcs property defaults'.");
         return defaults(context, words);
@@ -89,7 +92,6 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         Format::Text if !words.is_empty() || context.options.has("--all") => {
             with_defaults(set, words).join("\n")
         }
-        Format::Text if context.is_v011() => text_v011::properties(set).join("\n"),
         Format::Text => lines(&doc).join("\n"),
         Format::Json => export::json_line(&property::config(&doc)),
         Format::Cmd => {
@@ -104,6 +106,20 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     if !shown.is_empty() {
         context.output(shown);
     }
+    Ok(())
+}
+
+fn config_v011(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let only_defaults = context.options.has("--defaults");
+    let mut shown = BTreeMap::new();
+    if only_defaults || context.options.has("--all") || !words.is_empty() {
+        shown.extend(known_defaults().map(|property| (property.name, property.default)));
+    }
+
+    let doc = if only_defaults { None } else { Some(context.load()?) };
+    shown.extend(doc.iter().flat_map(text_v011::configured_properties));
+    shown.retain(|name, _| words.is_empty() || words.iter().any(|word| word == name));
+    context.lines(&text_v011::properties(&shown));
     Ok(())
 }
 

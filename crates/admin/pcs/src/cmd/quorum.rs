@@ -7,6 +7,7 @@ use admin::report::common::invalid_value;
 use corosync_conf::Section;
 
 use crate::context::Context;
+use crate::dialect::Dialect;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
 use crate::words::{groups, joined, pairs};
@@ -20,7 +21,7 @@ pub const COMMANDS: &[Command] = &[
         about: "Show the quorum options.",
         options: &[],
         run: |c, _| {
-            let lines = lines(&conf::read(&c.paths)?);
+            let lines = lines(&conf::read(&c.paths)?, c.options.dialect);
             c.lines(&lines);
             Ok(())
         },
@@ -114,12 +115,12 @@ pub const COMMANDS: &[Command] = &[
 ];
 
 /// `Options:` and `Device:` with what is set.
-pub(super) fn lines(conf: &Section) -> Vec<String> {
+pub(super) fn lines(conf: &Section, dialect: Dialect) -> Vec<String> {
     let mut lines = Vec::new();
     let quorum = conf.all("quorum").last();
     let options = OPTIONS.iter().filter_map(|name| Some(format!("  {name}: {}", quorum?.value(name)?)));
     let options: Vec<String> = options.collect();
-    if !options.is_empty() {
+    if !options.is_empty() || dialect.is_v011() {
         lines.push("Options:".to_string());
         lines.extend(options);
     }
@@ -233,7 +234,7 @@ mod tests {
     fn a_device_without_options_shows_its_model() {
         let mut conf = Section::default();
         conf.ensure("quorum").ensure("device").set("model", "net");
-        assert_eq!(lines(&conf), ["Device:", "  Model: net"]);
+        assert_eq!(lines(&conf, Dialect::V012), ["Device:", "  Model: net"]);
     }
 
     #[test]

@@ -184,9 +184,8 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let devices = resource::config::show(context, &doc, words, true, format)?;
     let text = match format {
         Format::Text => {
-            let levels = level_config::lines(&doc);
+            let levels = level_config::indented_lines(&doc, context.options.dialect);
             let title = if levels.is_empty() { "" } else { "\n\nFencing Levels:\n" };
-            let levels: Vec<String> = levels.iter().map(|line| format!("  {line}")).collect();
             format!("{devices}{title}{}", levels.join("\n"))
         }
         Format::Json => {

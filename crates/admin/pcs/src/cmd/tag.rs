@@ -62,6 +62,10 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let format = Format::of(context)?;
     let doc = context.load()?;
     let config = tag::config(&doc, words)?;
+    if context.is_v011() && format == Format::Text && config.tags.is_empty() {
+        context.info(format!(" {}", super::text_v011::NO_TAGS));
+    }
+
     let output = match format {
         Format::Text => config.tags.iter().flat_map(text).collect::<Vec<_>>().join("\n"),
         Format::Json => export::json_indented(&config),

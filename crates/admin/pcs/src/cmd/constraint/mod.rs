@@ -6,7 +6,7 @@ mod location;
 mod order;
 mod set;
 pub mod show;
-mod text_v011;
+pub(super) mod text_v011;
 mod ticket;
 
 use std::collections::BTreeSet;
@@ -236,6 +236,11 @@ fn legacy_failure(error: admin::Error) -> Failure {
 fn references(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let resources: BTreeSet<&String> = words::required(words)?.iter().collect();
     let doc = context.load()?;
+    if context.is_v011() {
+        context.lines(&Vec::from_iter(words.iter().flat_map(|id| text_v011::references(&doc, id))));
+        return Ok(());
+    }
+
     for resource in resources {
         let ids = constraint::references(&doc, resource);
         let list = if ids.is_empty() { "No Matches".to_string() } else { ids.join("\n  ") };

@@ -36,7 +36,9 @@ fn print(context: &mut Context<'_>, kinds: &[Kind]) -> Outcome {
     }
     let doc = context.load()?;
     let shown = match format {
-        Format::Text if context.is_v011() => text_v011::lines(&doc, kinds, full, with_expired).join("\n"),
+        Format::Text if context.is_v011() => {
+            text_v011::lines(&doc, kinds, full, with_expired, Dates::Judged).join("\n")
+        }
         Format::Text => lines(&doc, kinds, full, with_expired, Dates::Judged).join("\n"),
         Format::Json => json_indented(&admin::constraint::config(&doc, kinds, with_expired)),
         Format::Cmd => export::cmd(context, &doc, kinds, with_expired),
@@ -94,6 +96,14 @@ pub(super) fn location_config(context: &mut Context<'_>, words: &[String]) -> Ou
     }
     let doc = context.load()?;
     let (full, with_expired) = (context.options.has("--full"), context.options.has("--all"));
+    if context.is_v011() {
+        let listing = text_v011::Locations { doc: &doc, full, with_expired, dates: Dates::Judged };
+        let lines =
+            if by == "nodes" { listing.by_node(wanted) } else { listing.by_resource(&targets(wanted)?) };
+        context.lines(&[vec!["Location Constraints:".to_string()], lines].concat());
+        return Ok(());
+    }
+
     let all: Vec<_> =
         listed(&doc, Kind::Location, with_expired).filter(|constraint| !constraint.has_sets()).collect();
     let lines =
@@ -143,12 +153,18 @@ fn score_and_id(constraint: Constraint<'_>, full: bool) -> String {
     format!("with score {}{id}", text::split_score(constraint.attr("score").unwrap_or("0")).1)
 }
 
-fn by_resource(all: &[Constraint<'_>], wanted: &[String], full: bool) -> Result<Vec<String>, Failure> {
+/// The resources and patterns that a listing is limited to, each with whether it is a pattern.
+fn targets(wanted: &[String]) -> Result<Vec<(bool, &str)>, Failure> {
     let mut only = Vec::new();
     for word in wanted {
         let (kind, value) = typed(word, &["resource", "regexp"], "resource")?;
         only.push((kind == "regexp", value));
     }
+    Ok(only)
+}
+
+fn by_resource(all: &[Constraint<'_>], wanted: &[String], full: bool) -> Result<Vec<String>, Failure> {
+    let only = targets(wanted)?;
     let key = |constraint: Constraint<'_>| {
         let pattern = constraint.attr("rsc-pattern").map(|pattern| (true, pattern.to_string()));
         pattern.or_else(|| constraint.attr("rsc").map(|resource| (false, resource.to_string())))

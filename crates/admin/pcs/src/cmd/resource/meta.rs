@@ -23,7 +23,9 @@ pub(crate) fn meta(context: &mut Context<'_>, words: &[String]) -> Outcome {
 pub(super) fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcome {
     meant_for_resources(context, words.get(..1).unwrap_or_default(), "")?;
     let doc = context.load()?;
-    admin::node::warn_if_utilization_unused(&mut context.env(), &doc);
+    if !context.is_v011() {
+        admin::node::warn_if_utilization_unused(&mut context.env(), &doc);
+    }
     let primitives = || Resource::all(&doc).filter(|resource| resource.is(Kind::Primitive));
     let wanted = words.first();
     if let Some(id) = wanted.filter(|id| !primitives().any(|primitive| primitive.id() == *id)) {

@@ -188,10 +188,10 @@ fn shown_resources(context: &mut Context<'_>, words: &[String], stonith: bool) -
     } else {
         context.output("NO resources configured");
     }
-    let levels = super::level_config::lines(&overview.cib);
+    let levels = super::level_config::indented_lines(&overview.cib, context.options.dialect);
     if stonith && words.is_empty() && !levels.is_empty() {
         context.output("\nFencing Levels:");
-        context.lines(&levels.iter().map(|line| format!("  {line}")).collect::<Vec<_>>());
+        context.lines(&levels);
     }
     if stonith && overview.manager.is_some() {
         let history = || status::fencing::known(overview.fence_history("pcs"));

@@ -15,6 +15,7 @@ use cib_model::resource::{Kind, Resource};
 use xml::Document;
 
 use crate::context::Context;
+use crate::dialect::Dialect;
 use crate::format::Format;
 use crate::report::{Failure, Outcome};
 
@@ -123,7 +124,7 @@ pub fn show(
         mention_hidden_sets(context, &resources);
     }
     Ok(match format {
-        Format::Text => text::lines(&roots).join("\n"),
+        Format::Text => text::lines(&roots, context.options.dialect).join("\n"),
         Format::Json => admin::export::json_line(&Configured::from_iter(resources)),
         Format::Cmd => cmd::script(context, &resources, stonith),
     })
@@ -148,6 +149,6 @@ fn mention_hidden_sets(context: &mut Context<'_>, resources: &[Resource<'_>]) {
 }
 
 /// The lines for all resources, as part of `pcs config`.
-pub fn config_lines(doc: &Document, stonith: bool) -> Vec<String> {
-    text::lines(&Forest::of(&with_promotable(doc), stonith, &[]).roots)
+pub fn config_lines(doc: &Document, stonith: bool, dialect: Dialect) -> Vec<String> {
+    text::lines(&Forest::of(&with_promotable(doc), stonith, &[]).roots, dialect)
 }

@@ -10,19 +10,21 @@ use cib_model::{find, nvset, role};
 use xml::Element;
 
 use super::parts;
+use crate::dialect::Dialect;
 
-pub(super) fn lines(roots: &[Resource<'_>]) -> Vec<String> {
-    roots.iter().copied().flat_map(resource_lines).collect()
+pub(super) fn lines(roots: &[Resource<'_>], dialect: Dialect) -> Vec<String> {
+    roots.iter().flat_map(|root| resource_lines(*root, dialect)).collect()
 }
 
 /// One resource with its members.
-fn resource_lines(resource: Resource<'_>) -> Vec<String> {
+fn resource_lines(resource: Resource<'_>, dialect: Dialect) -> Vec<String> {
     let (id, element) = (resource.id(), resource.element());
     let mut inner = Vec::from_iter(element.attr("description").map(|text| format!("Description: {text}")));
     let mut operations = Vec::new();
     let title = match resource.kind() {
         Kind::Primitive => {
-            operations.extend(resource.operations().flat_map(operation_lines));
+            operations
+                .extend(resource.operations().flat_map(|operation| operation_lines(operation, dialect)));
             let AgentName { class, provider, kind } = resource.agent();
             let provider = provider.map(|provider| format!(" provider={provider}")).unwrap_or_default();
             format!("Resource: {id} (class={class}{provider} type={kind})")
@@ -39,7 +41,7 @@ fn resource_lines(resource: Resource<'_>) -> Vec<String> {
         inner.push("Operations:".to_string());
         inner.extend(indent(operations));
     }
-    inner.extend(resource.children().flat_map(resource_lines));
+    inner.extend(resource.children().flat_map(|child| resource_lines(child, dialect)));
     [title].into_iter().chain(indent(inner)).collect()
 }
 
@@ -51,10 +53,15 @@ fn shown(pairs: &parts::Pairs) -> String {
     pairs.iter().map(|(name, value)| sets::show(name, value)).collect::<Vec<_>>().join(" ")
 }
 
-fn operation_lines(operation: Operation<'_>) -> [String; 2] {
+fn operation_lines(operation: Operation<'_>, dialect: Dialect) -> Vec<String> {
     let mut pairs = parts::of_operation(operation);
     pairs.retain(|(name, _)| *name != "id");
-    [format!("{}: {}", operation.name(), operation.id()), format!("  {}", shown(&pairs))]
+    let options = if dialect.is_v011() {
+        pairs.iter().map(|(name, value)| sets::show(name, value)).collect()
+    } else {
+        vec![shown(&pairs)]
+    };
+    [format!("{}: {}", operation.name(), operation.id())].into_iter().chain(indent(options)).collect()
 }
 
 /// The first set of each kind that a resource has: options, meta attributes, utilization.
