@@ -1,7 +1,9 @@
 //! Files of `NAME=value` lines, such as those in `/etc/default`. They are read by systemd, by shells, and by daemons started
 //! without either.
 
+use std::io;
 use std::ops::Range;
+use std::path::Path;
 
 /// The characters that a backslash protects inside double quotes.
 const ESCAPED: [char; 4] = ['"', '\\', '$', '`'];
@@ -15,6 +17,19 @@ struct Assignment<'a> {
     written: Range<usize>,
     /// All its lines, with the final line break.
     lines: Range<usize>,
+}
+
+/// The text of a file; `None` if there is none. Bytes that are not UTF-8 become U+FFFD, because systemd and shells accept
+/// comments in any encoding.
+///
+/// # Errors
+/// When the file exists but cannot be read.
+pub fn read(path: impl AsRef<Path>) -> io::Result<Option<String>> {
+    match crate::file::read_input(path) {
+        Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(error),
+    }
 }
 
 /// A file's assignments, in order. Comments and other lines are skipped.
@@ -143,6 +158,17 @@ mod tests {
 
     fn all(file: &str) -> String {
         assignments(file).map(|(name, value)| format!("{name}<{value}>")).collect()
+    }
+
+    #[test]
+    fn a_file_is_absent_or_unreadable_or_has_its_settings() {
+        let scratch = tempfile::tempdir().unwrap();
+        let path = scratch.path().join("sbd");
+        assert_eq!(read(&path).unwrap(), None);
+        assert!(read(scratch.path()).is_err());
+
+        std::fs::write(&path, b"# Configuraci\xf3n\nA=1\n").unwrap();
+        assert_eq!(all(&read(&path).unwrap().unwrap()), "A<1>");
     }
 
     #[test]

@@ -86,6 +86,15 @@ impl Section {
         self.value_in("totem", "transport").unwrap_or("knet")
     }
 
+    /// Whether the nodes authenticate their packets. Only knet can, and `secauth: on` implies a hash.
+    pub fn is_authenticated(&self) -> bool {
+        let has_hash = match self.value_in("totem", "crypto_hash") {
+            Some(hash) => hash != "none",
+            None => self.value_in("totem", "secauth") == Some("on"),
+        };
+        has_hash && self.transport() == "knet"
+    }
+
     pub fn quorum_device(&self) -> Option<&Section> {
         let devices = self.all("quorum").flat_map(|quorum| quorum.all("device"));
         devices.filter(|device| device.value("model").is_some()).last()
@@ -117,6 +126,22 @@ mod tests {
         assert_eq!(conf.node_labels(), ["a", "fe80::1"]);
         assert_eq!(conf.node_names().collect::<Vec<_>>(), ["a"]);
         assert_eq!(conf.links(), [0, 2]);
+    }
+
+    /// The rules are those of corosync.conf(5).
+    #[test]
+    fn only_knet_with_a_hash_is_authenticated() {
+        for (totem, expected) in [
+            ("", false),
+            ("crypto_hash: none", false),
+            ("crypto_hash: sha256", true),
+            ("secauth: on", true),
+            ("secauth: on\ncrypto_hash: none", false),
+            ("transport: udpu", false),
+        ] {
+            let conf = Section::parse(&format!("totem {{\n{totem}\n}}\n")).unwrap();
+            assert_eq!(conf.is_authenticated(), expected, "{totem}");
+        }
     }
 
     #[test]

@@ -1,14 +1,16 @@
 //! The format of corosync.conf (corosync.conf(5)): a tree of sections and `key: value` attributes.
 //!
-//! [`Section::parse`] reads a file, [`Section::text`] writes it in the layout of pcs, and methods such as
+//! [`File`] reads it from disk, [`Section::text`] writes it in the layout of pcs, and methods such as
 //! [`Section::nodes`] give a typed view. Comments are dropped, as pcs drops them. Only the syntax is checked here; the
 //! tables of valid keys belong to the daemon.
 
 mod cluster;
+mod file;
 mod parse;
 mod section;
 
 pub use cluster::{MAX_LINKS, Node, address_key};
+pub use file::{File, ReadError, is_absent};
 pub use parse::{ParseError, Problem, Syntax};
 pub use section::{Attribute, Entry, InvalidValues, Section};
 

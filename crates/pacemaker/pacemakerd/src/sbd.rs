@@ -13,7 +13,7 @@ use sys::poll::{Interest, Poller};
 use crate::daemon::{StartError, now};
 use crate::endpoints::Endpoints;
 use crate::log::Log;
-use crate::settings::is_false;
+use crate::settings::{is_false, read_files};
 use crate::signals::Signals;
 
 const PID_FILE: &str = "/run/sbd.pid";
@@ -43,7 +43,7 @@ pub(crate) fn runs() -> bool {
 pub(crate) fn setting(name: &str) -> Option<String> {
     static FILES: Lookup<(), Vec<String>> = Lookup::new();
     let in_files = || {
-        let texts = FILES.latest((), |()| SETTINGS_FILES.iter().flat_map(read_to_string).collect())?;
+        let texts = FILES.latest((), |()| read_files(&SETTINGS_FILES))?;
         texts.iter().find_map(|text| sys::env_file::value(text, name))
     };
     // Under systemd the environment has the setting that SBD was started with, even if the file has changed since.

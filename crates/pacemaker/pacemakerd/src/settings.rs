@@ -1,8 +1,9 @@
 //! `PCMK_*` settings, read from the daemon's environment or else from the distribution's settings file. See
 //! `docs/reference/settings.md`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Mutex;
 
 use base::is_true;
 use remote_transport::Security;
@@ -45,13 +46,33 @@ const HONOURED: &[&str] = &[
 /// X.509 needs all of these.
 const CERTIFICATE_FILES: [&str; 3] = ["ca_file", "cert_file", "key_file"];
 
+/// The texts of those environment files that exist. One that cannot be read is reported and skipped, because the service
+/// manager may have passed its settings in the environment.
+pub(crate) fn read_files(paths: &[&str]) -> Vec<String> {
+    static REPORTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+    let mut texts = Vec::new();
+    for path in paths {
+        match sys::env_file::read(path) {
+            Ok(text) => texts.extend(text),
+            Err(error) => {
+                // SBD's settings are read every few seconds.
+                if REPORTED.lock().is_ok_and(|mut reported| reported.insert(path.to_string())) {
+                    sys::errln!("warning: Ignoring the settings in {path}, which cannot be read: {error}");
+                }
+            }
+        }
+    }
+    texts
+}
+
 /// The settings of this node.
 #[derive(Debug, Clone, Default)]
 pub struct Settings(BTreeMap<String, String>);
 
 impl Settings {
     pub fn load() -> Settings {
-        let files = FILES.iter().filter_map(|path| std::fs::read_to_string(path).ok());
+        let files = read_files(&FILES).into_iter();
         let environment = std::env::vars_os();
         let environment =
             environment.filter_map(|(k, v)| Some((k.into_string().ok()?, v.into_string().ok()?)));

@@ -1,7 +1,6 @@
 //! Start-up: from the command line and the configuration file to a running daemon.
 
 use std::collections::BTreeMap;
-use std::io::Read as _;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,9 +19,6 @@ use crate::state_dir::StateDir;
 use crate::state_writer::StateWriter;
 use crate::stats::{Counters, ScheduleMisses};
 use crate::transport::{Transport, TransportError};
-
-/// The maximum size of a configuration file.
-const CONFIG_MAX_BYTES: u64 = 4 * 1024 * 1024;
 
 pub(super) const TOKEN_SIGNALS: u64 = 0;
 pub(super) const TOKEN_RING: u64 = 1;
@@ -108,13 +104,10 @@ fn read_leniently(path: &Path) -> Result<(Map, Vec<conf::ConfError>), StartError
 }
 
 fn read_text(path: &Path) -> Result<String, StartError> {
-    let fail = |source| StartError::Read { path: path.to_path_buf(), source };
-    let mut bytes = Vec::new();
-    let file = std::fs::File::open(path).map_err(fail)?;
-    if file.take(CONFIG_MAX_BYTES + 1).read_to_end(&mut bytes).map_err(fail)? as u64 > CONFIG_MAX_BYTES {
-        return Err(fail(std::io::Error::other("larger than 4 MiB")));
+    match corosync_conf::File::read(path) {
+        Ok(file) => Ok(file.text().to_owned()),
+        Err(error) => Err(StartError::Read { path: path.to_path_buf(), source: error.into() }),
     }
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Addresses of this host, with the index of their interface.

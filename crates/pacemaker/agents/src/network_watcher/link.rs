@@ -7,7 +7,6 @@ use std::net::IpAddr;
 use std::time::Instant;
 
 use cib_model::vip::{Impairment, Level};
-use corosync_conf::{Section, Syntax};
 use sys::rtnl::Link;
 
 use super::cluster::{Observer, Peer, Service};
@@ -26,10 +25,9 @@ pub(super) struct LinkCheck {
     is_held_back: bool,
 }
 
-/// Whether a working interface has one of Corosync's addresses; `None` if corosync.conf has names instead.
+/// Whether a working interface has one of Corosync's addresses; `None` if corosync.conf has names instead, or is unusable.
 fn can_reach_cluster(interfaces: &Interfaces) -> Option<bool> {
-    let conf =
-        Section::parse_as(&std::fs::read_to_string(corosync_conf::PATH).ok()?, Syntax::Corosync).ok()?;
+    let conf = corosync_conf::File::read(corosync_conf::PATH).and_then(|file| file.parse()).ok()?;
     let texts = conf.nodes().flat_map(|node| node.addresses());
     let addresses: Vec<IpAddr> = texts.map(|(_, text)| text.parse().ok()).collect::<Option<_>>()?;
     Some(addresses.iter().flat_map(|ip| interfaces.with_address(*ip)).any(Link::is_running))

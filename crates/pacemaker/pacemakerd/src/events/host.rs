@@ -5,7 +5,7 @@ use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 
 use corosync_client::info_flags::{ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, DEVICE_CAST_VOTE, LAST_MAN_STANDING};
-use corosync_conf::{Section, Syntax};
+use corosync_conf::{File, Section};
 use event_log::{Entry, Event};
 use health::{Level, Problem, Reason, Votes};
 
@@ -113,8 +113,9 @@ pub fn configured_nodes() -> Option<BTreeMap<String, String>> {
     Some(conf()?.nodes().filter_map(|node| Some((node.id()?.into(), node.label()?.into()))).collect())
 }
 
+/// `None` if the file is unusable. The callers then keep what they knew, and the status reports the cause.
 fn conf() -> Option<Section> {
-    Section::parse_as(&std::fs::read_to_string(corosync_conf::PATH).ok()?, Syntax::Corosync).ok()
+    File::read(corosync_conf::PATH).and_then(|file| file.parse()).ok()
 }
 
 /// `None` if Corosync does not answer, or may keep quorum with fewer votes than it names.

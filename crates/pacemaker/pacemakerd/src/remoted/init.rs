@@ -34,8 +34,7 @@ pub(super) fn run_if_needed() -> Option<i32> {
 
 /// This program again, with the variables of the file.
 fn daemon() -> Command {
-    let text = std::fs::read(ENVIRONMENT_FILE).unwrap_or_default();
-    let text = String::from_utf8_lossy(&text);
+    let text = crate::settings::read_files(&[ENVIRONMENT_FILE]).concat();
     let mut command = Command::new(sys::child::own_program());
     // The first argument may be the name of this daemon, as in `relevo pacemaker-remoted`.
     command.arg0(NAME).args(std::env::args_os().skip(1).skip_while(|word| word == NAME));
