@@ -9,6 +9,8 @@ use admin::sbd::config as sbd;
 use corosync_conf::Section;
 use crm_lang::change::{self, Method};
 use crm_lang::{Environment, render, script};
+use pcsd_client::settings::Settings;
+use pcsd_client::shared::SharedFile as _;
 use web::View;
 use xml::Document;
 
@@ -76,7 +78,11 @@ pub fn files(data: &[u8]) {
                 assert_eq!(Booth::parse(&booth.text()), Ok(booth));
             }
         }
-        2 => drop((KnownHosts::parse(text), admin::bug_report::sanitize::Rules::parse(text))),
+        2 => drop((
+            KnownHosts::parse(text),
+            Settings::decode(text),
+            admin::bug_report::sanitize::Rules::parse(text),
+        )),
         3 => {
             let change = sbd::Change { new_node: Some("n1"), ..sbd::Change::default() };
             drop((sbd::parse(text), sbd::settings(text).timeout_s(), change.apply(text)));

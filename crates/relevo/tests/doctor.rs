@@ -32,6 +32,32 @@ fn one_node_reports_the_problems_of_the_others() {
 }
 
 #[test]
+fn unprotected_traffic_is_reported_once_until_it_is_silenced_or_encrypted() {
+    let Some(c) =
+        crate::common::cluster_over("unprotected", 2, "transport knet crypto cipher=none hash=none")
+    else {
+        return;
+    };
+    let count = |line: &str| c.run("nodo1", line).1.matches("Cluster traffic is not encrypted").count();
+    let counts = || ["relevo status", "relevo doctor", "relevo doctor --local"].map(count);
+    assert_eq!(counts(), [1; 3]);
+    assert_eq!(count("pcs status"), 0, "scripts parse this output");
+    c.until("the health is ok", |c| c.run("nodo1", "relevo status --check").0 == 0);
+
+    c.ok("nodo1", "relevo warnings silence unprotected-traffic");
+    assert_eq!(counts(), [0; 3]);
+    c.ok("nodo1", "relevo warnings unsilence --all");
+
+    let depends_on_default = || c.run("nodo1", "relevo doctor --resources").1.contains("encrypts by default");
+    assert!(!depends_on_default());
+    c.ok("nodo1", "sed -i /crypto_/d /etc/corosync/corosync.conf");
+    assert!(depends_on_default());
+
+    c.ok("nodo1", "pcs cluster config update crypto cipher=aes256 hash=sha256");
+    assert_eq!(counts(), [0; 3]);
+}
+
+#[test]
 fn a_silenced_warning_is_hidden_on_all_nodes_until_it_is_unsilenced() {
     let Some(c) = cluster("silence", 2) else { return };
     const BOOT: &str = "not enabled at boot";

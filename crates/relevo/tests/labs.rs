@@ -39,6 +39,8 @@ mod resources;
 mod ring;
 mod sbd;
 mod schema;
+mod shared_files;
+mod unusable_files;
 mod upgrade;
 mod vip;
 mod web_actions;

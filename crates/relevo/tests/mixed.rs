@@ -8,7 +8,7 @@ const UPSTREAM: &str = "/usr/sbin/pcs";
 
 /// Replaces Relevo's node daemon with upstream's, which consists of two programs. Upstream's `crm_mon` is used too, because
 /// the daemon validates the status against the installed Pacemaker's schema, which is older than Relevo's output.
-const THEIR_DAEMON: &str = "systemctl stop pcsd; rm /run/relevo/bin/crm_mon; \
+pub const THEIR_DAEMON: &str = "systemctl stop pcsd; rm /run/relevo/bin/crm_mon; \
     export RACK_ENV=production PATH=/usr/sbin:/usr/bin:/sbin:/bin; \
     cd /usr/share/pcsd; setsid /usr/share/pcsd/pcsd </dev/null >/run/ruby.log 2>&1 & \
     for i in $(seq 600); do [ -S /run/pcsd-ruby.socket ] && break; sleep 0.1; done; \

@@ -29,5 +29,8 @@ pub fn short_token(before: &Document, after: &Document, paths: &Paths) -> Option
     if has_fencing(before) || !has_fencing(after) {
         return None;
     }
-    Some(hazards::short_token(&RingSettings::of(&settings::read_lossy(paths)?))?.line())
+    match settings::find(paths) {
+        Ok(conf) => Some(hazards::short_token(&RingSettings::of(&conf?))?.line()),
+        Err(error) => Some(format!("It is unknown whether the token timeout suits fencing: {error}")),
+    }
 }

@@ -26,6 +26,11 @@ pub struct Paths {
 }
 
 impl Paths {
+    /// Whether this host has a corosync.conf, readable or not.
+    pub fn has_cluster(&self) -> bool {
+        !corosync_conf::is_absent(&self.corosync_conf)
+    }
+
     /// A file in pcsd's directory.
     pub fn pcsd_file(&self, name: &str) -> PathBuf {
         self.known_hosts.with_file_name(name)

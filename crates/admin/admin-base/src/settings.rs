@@ -2,10 +2,14 @@
 
 use base::iso8601::{Moment, Zone};
 use cib_model::ClusterOptions;
-use corosync_conf::Section;
+use corosync_conf::{File, ReadError, Section};
 use xml::Document;
 
-use crate::{Paths, files};
+use crate::files::FileReport;
+use crate::{Error, Paths};
+
+/// What messages call corosync.conf.
+pub const FILE_TYPE: &str = "Corosync configuration";
 
 /// The values that apply now.
 pub fn in_effect(doc: &Document) -> ClusterOptions {
@@ -15,7 +19,16 @@ pub fn in_effect(doc: &Document) -> ClusterOptions {
     )
 }
 
-/// Reads corosync.conf for its names, even if it is damaged. `None` if there is no readable file.
-pub fn read_lossy(paths: &Paths) -> Option<Section> {
-    files::read_text(&paths.corosync_conf).ok().map(|text| Section::parse_lossy(&text))
+/// Reads corosync.conf for its names, even if it is damaged. `None` if this host has no cluster.
+///
+/// # Errors
+/// When the file exists but cannot be read.
+pub fn find(paths: &Paths) -> Result<Option<Section>, Error> {
+    let file = File::find(&paths.corosync_conf).map_err(|error| unreadable(paths, error))?;
+    Ok(file.as_ref().map(File::parse_lossy))
+}
+
+/// The failure to read corosync.conf, in the words of pcs.
+pub fn unreadable(paths: &Paths, error: ReadError) -> Error {
+    Error::failed(FileReport::read(FILE_TYPE, &error.into(), &paths.corosync_conf))
 }

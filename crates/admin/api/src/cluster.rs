@@ -171,7 +171,7 @@ fn ask(
     path: &str,
     body: &Body,
 ) -> Result<BTreeMap<String, Option<String>>, Error> {
-    let names = names.unwrap_or_else(|| conf::members(env.paths).unwrap_or_default());
+    let names = names.map_or_else(|| conf::members_if_any(env.paths), Ok)?;
     let hosts = host::find_all(env.paths, &names)?;
     Ok(remote::query(env, &hosts, path, body)?.into_iter().map(|(node, reply)| (node, reply.ok())).collect())
 }

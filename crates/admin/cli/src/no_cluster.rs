@@ -13,7 +13,7 @@ To try Relevo on this machine alone: relevo lab tour";
 const START: &str = "The cluster is not running on this node. To start it: pcs cluster start";
 
 pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option<&'static str> {
-    let is_configured = Paths::default().corosync_conf.exists();
+    let is_configured = Paths::default().has_cluster();
     let needs_cluster = match command.name {
         // These two can create a cluster, but need an existing one to be running.
         "vip" => is_configured || !matches!(form.keywords().as_slice(), ["add" | "import"]),
@@ -38,7 +38,7 @@ pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option
 
 /// The advice for a procedure that finds its node stopped before it begins.
 pub(crate) fn advice_to_start() -> Option<&'static str> {
-    (Paths::default().corosync_conf.exists() && is_stopped()).then_some(START)
+    (Paths::default().has_cluster() && is_stopped()).then_some(START)
 }
 
 fn is_stopped() -> bool {

@@ -26,7 +26,7 @@ pub(crate) fn connect(
 ) -> Result<Vec<String>, Failure> {
     standalone::require_root()?;
     context.need_live()?;
-    let Some(conf) = conf::read_lossy(&context.paths) else {
+    let Some(conf) = conf::find(&context.paths)? else {
         return connect_to_new(context, given, may_authenticate);
     };
 
@@ -46,7 +46,8 @@ pub(crate) fn connect(
 
 /// The name of the cluster's node that has this address; otherwise `host` itself.
 pub(crate) fn member_name(context: &Context<'_>, host: &str) -> String {
-    let conf = conf::read_lossy(&context.paths);
+    // The operation that uses the name reports an unreadable file.
+    let conf = conf::find(&context.paths).ok().flatten();
     let mut nodes = conf.iter().flat_map(|conf| conf.nodes());
     let node = nodes.find(|node| node.addresses().any(|(_, address)| address == host));
     node.and_then(|node| node.label()).unwrap_or(host).into()

@@ -5,8 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
+use sha2::{Digest as _, Sha256};
 
 use crate::PORT;
+use crate::shared::{Rights, SharedFile};
 
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -53,6 +55,12 @@ impl Host {
     pub fn to_json(&self) -> Value {
         json!({"dest_list": [{"addr": self.address, "port": self.port}], "token": self.token})
     }
+
+    /// Identifies its token without disclosing it.
+    fn right(&self) -> String {
+        let digest: String = Sha256::digest(&self.token).iter().map(|byte| format!("{byte:02x}")).collect();
+        format!("token {digest} for host {}", self.name)
+    }
 }
 
 /// The file.
@@ -84,14 +92,22 @@ impl KnownHosts {
     }
 
     /// Reads the valid entries of the file. pcsd must keep serving with a damaged file, and accept a replacement.
-    pub fn load_lossy(path: &Path) -> KnownHosts {
-        let file: Value =
-            serde_json::from_slice(&std::fs::read(path).unwrap_or_default()).unwrap_or_default();
+    ///
+    /// # Errors
+    /// When the file exists but cannot be read.
+    pub fn load_lossy(path: &Path) -> Result<KnownHosts, Error> {
+        let bytes = match std::fs::read(path) {
+            Ok(bytes) => bytes,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(KnownHosts::default()),
+            Err(source) => return Err(Error::Read { path: path.into(), source }),
+        };
+
+        let file: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         let mut found = KnownHosts::with_version_of(&file);
         for (name, entry) in file["known_hosts"].as_object().into_iter().flatten() {
             let _ = found.insert_entry(name, entry);
         }
-        found
+        Ok(found)
     }
 
     /// # Errors
@@ -176,13 +192,63 @@ impl KnownHosts {
     /// When the file cannot be written.
     pub fn save(&mut self, path: &Path) -> Result<(), Error> {
         self.data_version = self.data_version.saturating_add(1);
-        sys::file::replace(path, self.to_text().as_bytes(), 0o600)
+        sys::file::replace(path, self.to_text().as_bytes(), Self::MODE)
             .map_err(|source| Error::Write { path: path.into(), source })
     }
 
     /// The host of this name, known or not.
     pub fn find(&self, name: &str) -> Host {
         self.hosts.get(name).cloned().unwrap_or_else(|| Host::unknown(name))
+    }
+}
+
+impl SharedFile for KnownHosts {
+    const NAME: &str = "known-hosts";
+    const MODE: u32 = 0o600;
+
+    fn decode(text: &str) -> Option<KnownHosts> {
+        if text.trim().is_empty() { Some(KnownHosts::default()) } else { KnownHosts::parse(text).ok() }
+    }
+
+    fn encode(&self) -> String {
+        self.to_text()
+    }
+
+    fn version(&self) -> u64 {
+        self.data_version
+    }
+
+    fn set_version(&mut self, version: u64) {
+        self.data_version = version;
+    }
+
+    fn has_same_content(&self, other: &KnownHosts) -> bool {
+        self.entries(self.hosts.values()) == other.entries(other.hosts.values())
+    }
+
+    fn rights(&self) -> Rights {
+        self.hosts.values().map(Host::right).collect()
+    }
+
+    fn withdraw(&mut self, rights: &Rights, own: Option<&KnownHosts>) {
+        self.hosts.retain(|name, host| {
+            if let Some(replacement) = own.and_then(|own| own.hosts.get(name))
+                && rights.contains(&host.right())
+            {
+                host.clone_from(replacement);
+            }
+            !rights.contains(&host.right())
+        });
+    }
+
+    /// A lost token would need a password to replace it, so the hosts of both copies are kept.
+    fn merge(&mut self, other: &KnownHosts) {
+        for (name, host) in &other.hosts {
+            if !self.hosts.contains_key(name) {
+                self.hosts.insert(name.clone(), host.clone());
+                self.further.extend(other.further.get(name).map(|all| (name.clone(), all.clone())));
+            }
+        }
     }
 }
 

@@ -2,6 +2,8 @@
 
 pub mod keys;
 pub mod known_hosts;
+pub mod settings;
+pub mod shared;
 
 use std::io;
 use std::net::SocketAddr;

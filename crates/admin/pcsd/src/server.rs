@@ -19,6 +19,7 @@ use crate::http::routes::Routes;
 use crate::log::Log;
 use crate::monitoring::health;
 use crate::peers::clusters::OtherClusters;
+use crate::peers::convergence;
 use crate::peers::daemons::Watchdogs;
 use crate::settings::Settings;
 use crate::state::{App, AppState, Health};
@@ -81,6 +82,7 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
     let watcher = live_state::watch(state.clone())?;
     let sessions = Sessions::new(settings.session_lifetime);
     let tasks = Tasks::new(directory.clone(), log.clone());
+    tokio::spawn(convergence::run(directory.clone(), log.clone()));
     let tls_config = tls.clone();
     let shared = Arc::new(AppState {
         directory,

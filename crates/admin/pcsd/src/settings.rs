@@ -74,15 +74,19 @@ pub enum SettingsError {
     Port(String),
     #[error("Invalid PCSD_SESSION_LIFETIME value '{0}' (it must be an integer)")]
     SessionLifetime(String),
+    #[error("Unable to read {file}: {reason}")]
+    Unreadable { file: &'static str, reason: String },
 }
 
 impl Settings {
     /// # Errors
-    /// If a setting is invalid. Not starting is safer than listening on an unintended address.
+    /// If a file is unreadable or a setting is invalid. Not starting is safer than listening on an unintended address.
     pub fn load() -> Result<Settings, SettingsError> {
         let mut values = HashMap::new();
         for file in FILES {
-            values.extend(assignments(&std::fs::read_to_string(file).unwrap_or_default()));
+            let text = sys::env_file::read(file)
+                .map_err(|error| SettingsError::Unreadable { file, reason: error.to_string() })?;
+            values.extend(assignments(&text.unwrap_or_default()));
         }
         values.extend(std::env::vars().filter(|(name, _)| name.starts_with("PCSD_")));
         Settings::read(&values)

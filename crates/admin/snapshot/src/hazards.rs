@@ -120,6 +120,20 @@ pub(crate) fn waits_needlessly(cluster: &ClusterState, ring: &RingSettings) -> O
         .then(|| Finding::notice(Code::WaitForAll, "", summary, Remedy::SkipWaitForAll))
 }
 
+/// Corosync traffic that is not authenticated, so that any host on the network can pose as a node.
+pub fn unprotected_traffic(ring: &RingSettings) -> Option<Finding> {
+    if ring.is_authenticated {
+        return None;
+    }
+
+    let summary = text!(
+        "Cluster traffic is not encrypted or authenticated, so any host on its network can control the cluster",
+        "El tráfico del clúster no está cifrado ni autenticado: cualquier host de su red puede controlarlo"
+    );
+    let remedy = if ring.is_knet { Remedy::EncryptTraffic } else { Remedy::SwitchToKnet };
+    Some(Finding::notice(Code::UnprotectedTraffic, "", summary, remedy))
+}
+
 /// Whether each node of a pair may fence the other when they lose contact.
 pub fn can_both_fence(cluster: &ClusterState, ring: &RingSettings) -> bool {
     let ignores_quorum = cluster

@@ -358,6 +358,7 @@ impl Snapshot {
 
         let stopped = causes::stopped(self, schedule, &mut found);
         found.extend(stopped);
+        found.extend(ring.and_then(hazards::unprotected_traffic));
         causes::drop_consequences(&mut found);
         for finding in &mut found {
             causes::name_check(finding, self);

@@ -8,7 +8,7 @@ use base::{NodeId, text};
 use corosync_client::info_flags::{
     ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, DEVICE_CAST_VOTE, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
 };
-use corosync_conf::{Section, Syntax};
+use corosync_conf::{File, ReadError, Section};
 use health::Health;
 use pacemaker_client::{Error, Overview, Place};
 
@@ -31,6 +31,8 @@ pub struct Facts {
     pub here: String,
     pub votes: Option<Votes>,
     pub ring: Option<RingSettings>,
+    /// Why `corosync.conf` is unreadable or invalid. The facts from it are then incomplete.
+    pub conf_error: Option<String>,
     /// Whether the cluster starts at boot, if that is known.
     pub starts_at_boot: Option<bool>,
     pub fencing: status::fencing::Known,
@@ -42,6 +44,9 @@ impl Facts {
     /// These facts with the current time.
     pub fn outside(&self) -> Outside {
         let mut unread = Vec::new();
+        if let Some(error) = &self.conf_error {
+            unread.push(text!("corosync.conf ({error})", "corosync.conf ({error})"));
+        }
         if self.votes.is_none() {
             unread.push(text!("Corosync's votes and links", "los votos y enlaces de Corosync"));
         }
@@ -71,14 +76,11 @@ impl Facts {
 /// # Errors
 /// If the document is not a supported CIB.
 pub fn snapshot(overview: &Overview) -> Result<Snapshot, scheduler::Error> {
-    let outside = facts(Some(overview)).map(|facts| facts.outside()).unwrap_or_else(|| Outside {
-        published: Published::read(),
-        // A remote node has no such file.
-        unread: Vec::from_iter(
-            std::path::Path::new(corosync_conf::PATH).exists().then(|| corosync_conf::PATH.into()),
-        ),
-        ..Outside::now()
-    });
+    let outside = match facts(Some(overview)) {
+        Some(facts) => facts.outside(),
+        // A remote node has no corosync.conf.
+        None => Outside { published: Published::read(), ..Outside::now() },
+    };
     Snapshot::new(&Arc::new(overview.cib.clone()), &outside)
 }
 
@@ -123,7 +125,7 @@ pub fn host_name() -> String {
 }
 
 /// Whether two names are the same host, with or without a domain.
-fn is_same_host(one: &str, other: &str) -> bool {
+pub fn is_same_host(one: &str, other: &str) -> bool {
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_ascii_lowercase();
     one.eq_ignore_ascii_case(other)
         || (one.contains('.') != other.contains('.') && short(one) == short(other))
@@ -154,27 +156,33 @@ pub fn votes() -> Option<Votes> {
     own_votes().map(|own| votes_of(&own))
 }
 
-fn conf() -> Option<Section> {
-    Section::parse_as(&std::fs::read_to_string(corosync_conf::PATH).ok()?, Syntax::Corosync).ok()
+/// As much of corosync.conf as can be read, and what is wrong with it; `None` if it is absent. Corosync keeps running when its
+/// file is damaged.
+fn conf() -> Option<(Section, Option<ReadError>)> {
+    match File::find(corosync_conf::PATH) {
+        Ok(file) => file.map(|file| (file.parse_lossy(), file.parse().err())),
+        Err(error) => Some((Section::default(), Some(error))),
+    }
 }
 
 /// Whether this host is set up as a remote node: it has Pacemaker Remote with a key or a connection, but no Corosync
 /// configuration.
 pub fn is_remote_host() -> bool {
     let has = |path: &str| std::path::Path::new(path).exists();
-    !has(corosync_conf::PATH)
+    corosync_conf::is_absent(corosync_conf::PATH)
         && (has("/etc/pacemaker/authkey") || pacemaker_client::overview(CLIENT, &Place::Live).is_ok())
         && sys::service::has_unit("pacemaker_remote")
 }
 
-/// The settings in this node's `corosync.conf`, if it has one.
+/// The settings in this node's `corosync.conf`, if it has a valid one. [`facts`] tells what is wrong with another.
 pub fn ring() -> Option<RingSettings> {
-    conf().as_ref().map(RingSettings::of)
+    let conf = File::read(corosync_conf::PATH).and_then(|file| file.parse()).ok()?;
+    Some(RingSettings::of(&conf))
 }
 
 /// The facts from `corosync.conf` and Corosync; `None` if this node has no cluster.
 pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
-    let conf = conf()?;
+    let (conf, conf_error) = conf()?;
     let mut engine = overview.and_then(|_| corosync_client::Cfg::open().ok());
     if let Some(engine) = &mut engine {
         engine.set_retry(Duration::ZERO);
@@ -203,7 +211,7 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
     let fencing = status::fencing::known(overview.and_then(|overview| overview.fence_history(CLIENT)));
     let log_entries = if overview.is_some() { crate::log_files::latest() } else { Vec::new() };
     let cluster_name = conf.cluster_name().unwrap_or_default().to_string();
-    let ring = Some(RingSettings::of(&conf));
+    let ring = conf_error.is_none().then(|| RingSettings::of(&conf));
     Some(Facts {
         cluster_name,
         nodes,
@@ -211,6 +219,7 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
         here,
         votes,
         ring,
+        conf_error: conf_error.map(|error| error.to_string()),
         starts_at_boot: overview.and_then(|_| starts_at_boot()),
         fencing,
         log_entries,

@@ -1,4 +1,4 @@
-//! The settings of `corosync.conf` that fencing timeouts depend on.
+//! The settings of `corosync.conf` that fencing timeouts and warnings depend on.
 
 use corosync_conf::Section;
 
@@ -29,6 +29,8 @@ pub struct RingSettings {
     /// Its name is [`VIP_CLUSTER`].
     pub is_vip_cluster: bool,
     pub device: Option<DeviceTimeouts>,
+    pub is_knet: bool,
+    pub is_authenticated: bool,
 }
 
 /// `quorum.device.timeout` and `quorum.device.sync_timeout`.
@@ -57,6 +59,8 @@ impl RingSettings {
                 timeout_ms: number(device.value("timeout")).unwrap_or(DEVICE.timeout_ms),
                 sync_timeout_ms: number(device.value("sync_timeout")).unwrap_or(DEVICE.sync_timeout_ms),
             }),
+            is_knet: conf.transport() == "knet",
+            is_authenticated: conf.is_authenticated(),
         }
     }
 

@@ -117,6 +117,9 @@ pub enum Remedy {
     ShowEvents(String),
     ShowQuorumDevice,
     SkipWaitForAll,
+    EncryptTraffic,
+    /// The other transports cannot encrypt.
+    SwitchToKnet,
     Verify,
     /// Advice that is not a single command.
     Manual(Text),
@@ -199,6 +202,8 @@ impl Remedy {
             Self::Manual(advice) => advice.to_string(),
             Self::ShowQuorumDevice => "pcs quorum device status".into(),
             Self::SkipWaitForAll => "pcs quorum update wait_for_all=0".into(),
+            Self::EncryptTraffic => "pcs cluster config update crypto cipher=aes256 hash=sha256".into(),
+            Self::SwitchToKnet => "man corosync.conf".into(),
             Self::Verify => "crm_verify -LV".into(),
             Self::Protect => "relevo protect".into(),
             Self::ProtectWithWitness => "relevo protect --witness HOST".into(),
@@ -236,6 +241,14 @@ impl Remedy {
             Self::SetUpSbdDisks { .. } | Self::SkipWaitForAll => {
                 text!("while the cluster is stopped", "con el clúster detenido")
             }
+            Self::EncryptTraffic => text!(
+                "if the nodes have no common key, first run: pcs cluster authkey corosync",
+                "si los nodos no tienen una clave común, ejecute antes: pcs cluster authkey corosync"
+            ),
+            Self::SwitchToKnet => text!(
+                "only the transport knet can encrypt; change to it while the cluster is stopped",
+                "solo el transporte knet puede cifrar; cambie a él con el clúster detenido"
+            ),
             Self::SetSbdTimeout(_) => text!(
                 "then restart the cluster and set stonith-watchdog-timeout again",
                 "después reinicie el clúster y vuelva a definir stonith-watchdog-timeout"

@@ -54,7 +54,7 @@ fn batches(steps: &[Step]) -> impl Iterator<Item = &[Step]> {
 /// If a step fails. The earlier ones are then undone, unless the addresses work already.
 pub fn apply(env: &mut Env<'_>, plan: &Plan, detail: Detail) -> Result<(), Error> {
     // Undoing must never destroy a cluster that someone else has created.
-    if matches!(plan.steps.first(), Some(Step::SetUpCluster(_))) && env.paths.corosync_conf.exists() {
+    if matches!(plan.steps.first(), Some(Step::SetUpCluster(_))) && env.paths.has_cluster() {
         return Err(Error::failed(EditReport::Outdated));
     }
     env.force = Force::default();
@@ -290,7 +290,7 @@ fn recheck(env: &mut Env<'_>, request: &Request, indexes: &[usize], nodes: &[Str
 
 fn undo(env: &mut Env<'_>, begun: &Begun<'_>) -> Result<(), Error> {
     match begun {
-        Begun::Step(Step::SetUpCluster(_)) if env.paths.corosync_conf.exists() => cluster::destroy_all(env),
+        Begun::Step(Step::SetUpCluster(_)) if env.paths.has_cluster() => cluster::destroy_all(env),
         Begun::Step(Step::SetTotem { previous, .. }) => set_totem(env, previous),
         Begun::Step(Step::StopKeepalived { nodes, addresses, are_masters }) => {
             keepalived::control(env, nodes, Control::Start)?;

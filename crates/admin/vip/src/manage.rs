@@ -273,7 +273,8 @@ pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
     if env.store.is_live() {
         require_no_maintenance(&cib)?;
         // This is first because only the address remembers the earlier timeout.
-        let restore = vip.as_ref().and_then(|vip| fast::end(&cib, conf::read_lossy(env.paths).as_ref(), vip));
+        let conf = conf::find(env.paths)?;
+        let restore = vip.as_ref().and_then(|vip| fast::end(&cib, conf.as_ref(), vip));
         if !attempt(env, |env| run_all(env, restore.as_slice(), Detail::Commands, &mut Vec::new())) {
             env.warn(ManageReport::StillFast);
         }
@@ -296,7 +297,7 @@ pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
     }
 
     if env.store.is_live()
-        && let Some(conf) = conf::read_lossy(env.paths)
+        && let Some(conf) = conf::find(env.paths)?
     {
         let stake = fast::Stake::of(&cib, property::in_effect(&cib).is_on("fencing-enabled"), &request.ids);
         // A removal shows no plan, so it must not shorten the timeouts.

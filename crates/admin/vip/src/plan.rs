@@ -139,7 +139,7 @@ impl Planner {
     pub fn new(env: &mut Env<'_>, nodes: &[String]) -> Result<Planner, Error> {
         env.need_live()?;
         remote::require_cluster_scope(env)?;
-        let conf = env.paths.corosync_conf.exists().then(|| conf::read(env.paths)).transpose()?;
+        let conf = env.paths.has_cluster().then(|| conf::read(env.paths)).transpose()?;
         let hosts = hosts(env, nodes, conf.as_ref())?;
 
         let mut planner = Planner {

@@ -96,6 +96,8 @@ codes! {
             "No se puede hacer fencing de un nodo";
         Unmanaged = "unmanaged", Resource, "A resource is not managed",
             "Un recurso no está gestionado";
+        UnprotectedTraffic = "unprotected-traffic", Cluster, "Cluster traffic is not encrypted or authenticated",
+            "El tráfico del clúster no está cifrado ni autenticado";
         WaitForAll = "wait-for-all", Cluster, "A node that boots alone takes no virtual IP",
             "Un nodo que arranca solo no toma las IP virtuales";
     }

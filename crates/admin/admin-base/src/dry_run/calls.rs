@@ -16,6 +16,7 @@ const READ_ONLY: &[&str] = &[
     "remote/check_auth",
     "remote/check_host",
     "remote/cluster_status_plaintext",
+    "remote/get_configs",
     "remote/get_corosync_conf",
     "remote/get_quorum_info",
     "remote/get_sbd_config",

@@ -145,7 +145,7 @@ impl<'a> Copy<'a> {
 
     /// Describes how the configuration would change and what resources would do.
     pub fn describe(mut self, events: &[Event], paths: &crate::Paths) -> Vec<String> {
-        let is_member = paths.corosync_conf.exists();
+        let is_member = paths.has_cluster();
         let mut lines = Vec::new();
         if let Some((first, last)) = &self.changed {
             let [old, new] = [first, last].map(|cib| section(cib, "configuration"));

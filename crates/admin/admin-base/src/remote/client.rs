@@ -196,7 +196,7 @@ fn classify(host: &Host, path: &str, status: u16, body: String) -> Reply {
 }
 
 /// Requests that only propagate a decision made on this node. They are sent as the superuser, whoever made the decision.
-const PROPAGATING: [&str; 2] = ["remote/known_hosts_change", "remote/set_configs"];
+const PROPAGATING: [&str; 2] = ["remote/known_hosts_change", "remote/get_configs"];
 
 /// The user and groups for whom this process acts, as set by the pcsd that started it.
 fn acting_user() -> Option<(String, String)> {
@@ -283,7 +283,7 @@ mod tests {
             cookies("t1", "remote/cluster_stop", ana()),
             "token=t1;CIB_user=ana;CIB_user_groups=aGFjbGllbnQgb3Bz"
         );
-        assert_eq!(cookies("t1", "remote/set_configs", ana()), "token=t1");
+        assert_eq!(cookies("t1", "remote/get_configs", ana()), "token=t1");
     }
 
     #[test]

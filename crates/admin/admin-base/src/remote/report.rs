@@ -99,6 +99,12 @@ impl From<pcsd_client::known_hosts::Error> for Error {
     }
 }
 
+impl From<pcsd_client::shared::Error> for Error {
+    fn from(error: pcsd_client::shared::Error) -> Error {
+        Error::failed(RemoteReport::KnownHostsFile { reason: error.to_string() })
+    }
+}
+
 phrases! {
     /// A step that changes several hosts. The phrase is followed by the hosts on which it succeeded.
     pub enum Step {

@@ -1,15 +1,14 @@
 //! Reading corosync.conf, and giving a changed one to all nodes: they must all have the same.
 
-use corosync_conf::Section;
+use corosync_conf::{File, Section};
 
 use super::Progress;
 use crate::files::{self, FileReport};
 use crate::remote::{self, Body, Host, Remedy, RemoteReport, Reply, ReplyError, Skip, Step, call_all};
 use crate::report::strings;
-pub use crate::settings::read_lossy;
+pub use crate::settings::find;
+use crate::settings::{FILE_TYPE, unreadable};
 use crate::{Env, Error, Paths, Report, Reports, daemon_calls, dry_run, host, reports};
-
-const FILE_TYPE: &str = "Corosync configuration";
 
 reports! {
     pub enum ConfReport {
@@ -73,9 +72,9 @@ pub enum Nameless {
 /// # Errors
 /// When it cannot be read or parsed.
 pub fn read(paths: &Paths) -> Result<Section, Error> {
-    let path = &paths.corosync_conf;
-    let text =
-        files::read_text(path).map_err(|error| Error::failed(FileReport::read(FILE_TYPE, &error, path)))?;
+    let text = File::read(&paths.corosync_conf)
+        .and_then(File::into_editable_text)
+        .map_err(|error| unreadable(paths, error))?;
     let mut conf = Section::parse(&text)
         .map_err(|error| Report::new(ConfReport::Invalid { reason: error.to_string() }))?;
     conf.merge_repeated();
@@ -88,7 +87,9 @@ pub fn read(paths: &Paths) -> Result<Section, Error> {
 /// When it cannot be read.
 pub fn text(paths: &Paths) -> Result<String, Error> {
     let path = &paths.corosync_conf;
-    files::read_text(path).map_err(|error| Error::failed(FileReport::read_path(&error, path)))
+    File::read(path)
+        .and_then(File::into_editable_text)
+        .map_err(|error| Error::failed(FileReport::read_path(&error.into(), path)))
 }
 
 /// The file of another host.
@@ -104,10 +105,18 @@ pub fn fetch(env: &mut Env<'_>, node: &str) -> Result<String, Error> {
 /// The names of the cluster's nodes. A node without a name is given by its first address.
 ///
 /// # Errors
-/// When this host is in no cluster.
+/// When this host is in no cluster, or the file cannot be read.
 pub fn members(paths: &Paths) -> Result<Vec<String>, Error> {
-    let names = read_lossy(paths).map(|conf| conf.node_labels()).filter(|names| !names.is_empty());
-    names.ok_or_else(|| Error::failed(ConfReport::NotConfigured))
+    let names = members_if_any(paths)?;
+    if names.is_empty() { Err(Error::failed(ConfReport::NotConfigured)) } else { Ok(names) }
+}
+
+/// The same, but empty if this host is in no cluster.
+///
+/// # Errors
+/// When the file exists but cannot be read.
+pub fn members_if_any(paths: &Paths) -> Result<Vec<String>, Error> {
+    Ok(find(paths)?.map(|conf| conf.node_labels()).unwrap_or_default())
 }
 
 /// The names and addresses of the cluster's nodes, which remote and guest nodes must not use.

@@ -201,7 +201,7 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
     let members = remote::online(env, &members, Skip::Absent)?;
     let before = conf.clone();
     insert(&mut conf, &new);
-    let must_be_stopped = sbd::add_tie_breaker(env, &mut conf);
+    let must_be_stopped = sbd::add_tie_breaker(env, &mut conf)?;
     if must_be_stopped {
         conf::require_stopped(env, &members)?;
     }
@@ -219,6 +219,10 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
         None => sbd::switch(env, &new_hosts, false)?.require(Step::ManageService, Remedy::RepeatWithForce)?,
     }
     booth::sync::send_all(env, &new_hosts, booth_files)?;
+    if files.iter().all(|(file, _)| *file != File::Settings) {
+        // Permissions left from another cluster would spread to all nodes.
+        remote::remove_file(env, &new_hosts, File::Settings, Remedy::RepeatWithForce)?;
+    }
     if !files.is_empty() {
         remote::send_files(env, &new_hosts, &files, Remedy::RepeatWithForce)?;
     }
@@ -284,7 +288,7 @@ pub fn remove_nodes(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
     }
     conf.prune();
     conf.update_two_node();
-    let must_be_stopped = sbd::add_tie_breaker(env, &mut conf);
+    let must_be_stopped = sbd::add_tie_breaker(env, &mut conf)?;
     if must_be_stopped {
         conf::require_stopped(env, &staying)?;
     }
@@ -353,7 +357,7 @@ pub(super) fn remove_from_cib_on(env: &mut Env<'_>, hosts: &[Host], names: &[Str
 /// When the node is still configured (forceable), or Pacemaker refuses.
 pub fn clear_node(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
     env.need_live()?;
-    let is_member = conf::members(env.paths).unwrap_or_default().iter().any(|member| member == name);
+    let is_member = conf::members_if_any(env.paths)?.iter().any(|member| member == name);
     if remotes(&env.load()?).iter().any(|node| node.name == name) || is_member {
         env.settle(Reports(vec![Report::forceable(MembershipReport::StillInCluster { node: name.into() })]))?;
     }

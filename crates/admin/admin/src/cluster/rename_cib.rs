@@ -31,7 +31,7 @@ reports! {
 pub fn rename_node_in_cib(env: &mut Env<'_>, old: &str, new: &str) -> Result<(), Error> {
     rename::require_different(old, new)?;
     if env.store.is_live() {
-        let known = conf::members(env.paths).unwrap_or_default();
+        let known = conf::members_if_any(env.paths)?;
         let mut issues = Reports::default();
         if !known.iter().any(|name| name == new) {
             issues.push(Report::forceable(RenameCibReport::NewNameUnknown { new_name: new.into() }));

@@ -155,7 +155,7 @@ pub fn start(env: &mut Env<'_>, target: &Target, wait: Wait) -> Result<(), Error
         conclude(Action::Start, request(env, &hosts, NodeAction::Start)?)?;
         return startup::wait_for(env, &hosts, wait);
     }
-    if !env.paths.corosync_conf.exists() {
+    if !env.paths.has_cluster() {
         return Err(Error::failed(ConfReport::NotConfigured));
     }
     env.info(Progress::StartingLocally);

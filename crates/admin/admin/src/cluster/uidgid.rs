@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use corosync_conf::Section;
+use corosync_conf::File;
 
 use crate::{Env, Error, Paths, files, reports};
 
@@ -25,7 +25,7 @@ pub struct UidGid {
 
 impl UidGid {
     fn read(path: &Path) -> Option<UidGid> {
-        let root = Section::parse(&std::fs::read_to_string(path).ok()?).ok()?;
+        let root = File::read(path).and_then(|file| file.parse()).ok()?;
         let section = root.all("uidgid").next()?;
         let text = |name| section.value(name).unwrap_or_default().to_string();
         Some(UidGid { uid: text("uid"), gid: text("gid") }).filter(|found| *found != UidGid::default())

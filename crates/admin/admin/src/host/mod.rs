@@ -1,5 +1,6 @@
 //! Authentication to the pcsd of other hosts: the tokens in the known-hosts file.
 
+mod change;
 pub mod firewall;
 pub mod network;
 mod new_nodes;
@@ -10,6 +11,7 @@ use std::path::Path;
 pub use new_nodes::{auth_over_ssh, node_names, store_node_names};
 use pcsd_client::known_hosts;
 
+use self::change::Change;
 use crate::cluster::conf::{self, Nameless};
 use crate::remote::{self, Body, Host, KnownHosts, RemoteReport, ReplyError, call_all};
 use crate::report::quoted_list;
@@ -95,13 +97,14 @@ pub(crate) fn warn_if_file_missing(env: &mut Env<'_>) {
 /// # Errors
 /// When a login fails. The tokens of the other hosts are stored all the same.
 pub fn auth(env: &mut Env<'_>, hosts: &[Host], credentials: &Credentials) -> Result<(), Error> {
-    let mut known = known(env.paths)?;
+    // A token that cannot be stored must not be issued.
+    known(env.paths)?;
     let body = Body::form([("username", &credentials.username), ("password", &credentials.password)]);
     let mut new = Vec::new();
     call_all(env, hosts, "remote/auth", &body, |env, node, reply| match reply {
         Ok(token) if !token.trim().is_empty() => {
             let host = hosts.iter().find(|host| host.name == node);
-            new.extend(host.map(|host| (node.clone(), Host { token: token.trim().into(), ..host.clone() })));
+            new.extend(host.map(|host| Host { token: token.trim().into(), ..host.clone() }));
             env.info(HostReport::Authorized { node });
         }
         Ok(_) => env.report(Report::new(HostReport::IncorrectCredentials { node })),
@@ -118,9 +121,7 @@ pub fn auth(env: &mut Env<'_>, hosts: &[Host], credentials: &Credentials) -> Res
     })?;
     let is_complete = new.len() == hosts.len();
     if !new.is_empty() {
-        known.hosts.extend(new);
-        save(&mut known, &env.paths.known_hosts)?;
-        share(env, &known, &[])?;
+        Change::begin(env, &new)?.apply(env, &new, &[])?;
     }
     if is_complete { Ok(()) } else { Err(Error::Reported) }
 }
@@ -130,18 +131,14 @@ pub fn auth(env: &mut Env<'_>, hosts: &[Host], credentials: &Credentials) -> Res
 /// # Errors
 /// When the known-hosts file cannot be read or written.
 pub fn auth_with_token(env: &mut Env<'_>, hosts: &[Host], token: &str) -> Result<(), Error> {
-    let mut known = known(env.paths)?;
-    known
-        .hosts
-        .extend(hosts.iter().map(|host| (host.name.clone(), Host { token: token.into(), ..host.clone() })));
+    let new: Vec<Host> = hosts.iter().map(|host| Host { token: token.into(), ..host.clone() }).collect();
+    let change = Change::begin(env, &new)?;
     // A refusal is only a warning, because the hosts may be given the token later.
-    let new: Vec<Host> = known.hosts.values().filter(|host| host.token == token).cloned().collect();
     call_all(env, &new, "remote/check_auth", &Body::None, |env, node, reply| match reply {
         Ok(_) => env.info(HostReport::Authorized { node }),
         Err(error) => env.warn(error.clone()),
     })?;
-    save(&mut known, &env.paths.known_hosts)?;
-    share(env, &known, &[])
+    change.apply(env, &new, &[])
 }
 
 /// The nodes of the local cluster for which [`auth`] is needed. If there are none, all nodes get the tokens.
@@ -168,7 +165,7 @@ pub fn check_cluster_auth(env: &mut Env<'_>) -> Result<Vec<Host>, Error> {
         }
     })?;
     if needed.is_empty() {
-        share(env, &known(env.paths)?, &[])?;
+        Change::begin(env, &[])?.apply(env, &[], &[])?;
     }
     Ok(needed)
 }
@@ -178,7 +175,8 @@ pub fn check_cluster_auth(env: &mut Env<'_>) -> Result<Vec<Host>, Error> {
 /// # Errors
 /// When a host is not known.
 pub fn deauth(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
-    let known = known(env.paths)?;
+    let change = Change::begin(env, &[])?;
+    let known = &change.newest;
     let host_list: Vec<String> =
         names.iter().filter(|name| !known.hosts.contains_key(*name)).cloned().collect();
     if !host_list.is_empty() {
@@ -186,25 +184,7 @@ pub fn deauth(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
     }
     let removed: Vec<String> =
         if names.is_empty() { known.hosts.keys().cloned().collect() } else { names.to_vec() };
-    let mut kept = known.clone();
-    kept.hosts.retain(|name, _| !removed.contains(name));
-    save(&mut kept, &env.paths.known_hosts)?;
-    if removed.is_empty() { Ok(()) } else { share(env, &known, &removed) }
-}
-
-/// Gives the tokens to all nodes of the local cluster, so that the next command can run on any of them.
-fn share(env: &mut Env<'_>, known: &KnownHosts, removed: &[String]) -> Result<(), Error> {
-    let Some(members) = conf::read_lossy(env.paths).map(|conf| conf.node_labels()) else { return Ok(()) };
-    let targets: Vec<Host> = members.iter().filter_map(|name| known.hosts.get(name)).cloned().collect();
-    let kept = known.hosts.values().filter(|host| !removed.contains(&host.name));
-    let body = Body::data_json(&known.change_request(kept, removed));
-    let replies = remote::query(env, &targets, "remote/known_hosts_change", &body)?;
-    let node_list: Vec<String> =
-        members.into_iter().filter(|name| !matches!(replies.get(name), Some(Ok(_)))).collect();
-    if !node_list.is_empty() {
-        env.warn(HostReport::NotSynchronized { node_list, is_removal: !removed.is_empty() });
-    }
-    Ok(())
+    change.apply(env, &[], &removed)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

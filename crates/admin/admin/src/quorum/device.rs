@@ -378,7 +378,7 @@ pub fn remove(env: &mut Env<'_>) -> Result<(), Error> {
     let has_server = client::server(env.paths, &conf)?.is_some();
     conf.ensure("quorum").sections.retain(|section| section.name != "device");
     let Some(hosts) = nodes_or_save(env, &mut conf)? else { return Ok(()) };
-    let must_be_stopped = sbd::add_tie_breaker(env, &mut conf);
+    let must_be_stopped = sbd::add_tie_breaker(env, &mut conf)?;
     if must_be_stopped {
         conf::require_stopped(env, &hosts)?;
     }

@@ -62,8 +62,11 @@ reports! {
 }
 
 /// This node's settings; none if there is no file.
-pub fn settings(paths: &Paths) -> Settings {
-    config::settings(&config_text(paths).unwrap_or_default())
+///
+/// # Errors
+/// As [`find_config`].
+pub fn settings(paths: &Paths) -> Result<Settings, Report> {
+    Ok(config::settings(&find_config(paths)?.unwrap_or_default()))
 }
 
 /// The watchdog timeout in this node's settings.
@@ -71,7 +74,7 @@ pub fn settings(paths: &Paths) -> Settings {
 /// # Errors
 /// When sbd could not read it.
 pub fn timeout_s(paths: &Paths) -> Result<u64, Report> {
-    settings(paths).timeout_s().map_err(|error| {
+    settings(paths)?.timeout_s().map_err(|error| {
         let path = paths.sbd_settings.display().to_string();
         Report::new(LocalSbdReport::TimeoutUnreadable { path, reason: error.to_string() })
     })
@@ -82,13 +85,19 @@ pub fn is_enabled() -> bool {
 }
 
 /// This node's settings and devices, with the timeouts on its first readable disk; `None` unless SBD is enabled.
-pub fn state(paths: &Paths) -> Option<SbdState> {
-    is_enabled().then(|| configured_state(paths))
+///
+/// # Errors
+/// As [`find_config`].
+pub fn state(paths: &Paths) -> Result<Option<SbdState>, Report> {
+    if !is_enabled() {
+        return Ok(None);
+    }
+    Ok(Some(configured_state(&settings(paths)?)))
 }
 
-/// The same, whether or not SBD is enabled.
-pub fn configured_state(paths: &Paths) -> SbdState {
-    let mut state = SbdState::new(&settings(paths), |path| Path::new(path).exists());
+/// The same for these settings, whether or not SBD is enabled.
+pub fn configured_state(settings: &Settings) -> SbdState {
+    let mut state = SbdState::new(settings, |path| Path::new(path).exists());
     let mut present = state.disks.iter().filter(|disk| !state.missing.contains(disk));
     if let Some(timeouts) = present.find_map(|disk| Timeouts::of_header(&header(disk)?)) {
         (state.timeout_s, state.msgwait_s) = (timeouts.watchdog_s, timeouts.msgwait_s);
@@ -116,7 +125,11 @@ pub fn check_watchdog_timeout(env: &Env<'_>, value: &str) -> Option<Report> {
         return (timeout > 0 && !env.force.has(ForceFlag::Force))
             .then(|| Report::new(LocalSbdReport::TimeoutWithoutSbd));
     }
-    if !settings(env.paths).disks.is_empty() {
+    let disks = match settings(env.paths) {
+        Ok(settings) => settings.disks,
+        Err(report) => return Some(report.forceable_if(true)),
+    };
+    if !disks.is_empty() {
         return (timeout > 0).then(|| Report::forceable(LocalSbdReport::TimeoutWithDevices));
     }
     if timeout == 0 {
@@ -133,15 +146,25 @@ pub fn check_watchdog_timeout(env: &Env<'_>, value: &str) -> Option<Report> {
     (timeout <= own).then(|| Report::forceable(too_small))
 }
 
-/// The file of settings as it is; [`config::settings`] reads it.
+/// The file of settings as it is, if there is one; [`config::settings`] reads it.
 ///
 /// # Errors
-/// When it cannot be read.
+/// When it exists but cannot be read.
+pub fn find_config(paths: &Paths) -> Result<Option<String>, Report> {
+    sys::env_file::read(&paths.sbd_settings).map_err(|error| Report::new(unreadable(paths, &error)))
+}
+
+/// The same for a file that must exist.
+///
+/// # Errors
+/// When it is absent or cannot be read.
 pub fn config_text(paths: &Paths) -> Result<String, Error> {
-    let path = &paths.sbd_settings;
-    std::fs::read_to_string(path).map_err(|error| {
-        Error::failed(LocalSbdReport::ConfigUnreadable { reason: files::reason(&error, path) })
-    })
+    let text = find_config(paths).map_err(Error::Failed)?;
+    text.ok_or_else(|| Error::failed(unreadable(paths, &rustix::io::Errno::NOENT.into())))
+}
+
+fn unreadable(paths: &Paths, error: &std::io::Error) -> LocalSbdReport {
+    LocalSbdReport::ConfigUnreadable { reason: files::reason(error, &paths.sbd_settings) }
 }
 
 /// # Errors
@@ -154,8 +177,11 @@ pub fn set_config(paths: &Paths, text: &str) -> Result<(), Error> {
 }
 
 /// This node's disks, if SBD is enabled.
-pub fn devices(paths: &Paths) -> Vec<String> {
-    if is_enabled() { settings(paths).disks } else { Vec::new() }
+///
+/// # Errors
+/// As [`find_config`].
+pub fn devices(paths: &Paths) -> Result<Vec<String>, Error> {
+    Ok(if is_enabled() { settings(paths)?.disks } else { Vec::new() })
 }
 
 fn read_device(

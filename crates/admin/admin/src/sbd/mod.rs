@@ -190,13 +190,16 @@ pub fn lacks_tie_breaker(conf: &Section) -> bool {
 }
 
 /// The same, if this node uses SBD without shared disks. With disks no tie breaker is needed.
-fn needs_tie_breaker(paths: &Paths, conf: &Section) -> bool {
-    lacks_tie_breaker(conf) && local::is_enabled() && local::settings(paths).disks.is_empty()
+fn needs_tie_breaker(paths: &Paths, conf: &Section) -> Result<bool, Report> {
+    Ok(lacks_tie_breaker(conf) && local::is_enabled() && local::settings(paths)?.disks.is_empty())
 }
 
 /// An error if a changed configuration lacks the tie breaker that SBD needs.
 pub(crate) fn check_tie_breaker(paths: &Paths, conf: &Section) -> Option<Report> {
-    needs_tie_breaker(paths, conf).then(|| Report::forceable(SbdReport::TieBreakerNeeded))
+    match needs_tie_breaker(paths, conf) {
+        Ok(is_needed) => is_needed.then(|| Report::forceable(SbdReport::TieBreakerNeeded)),
+        Err(report) => Some(report.forceable_if(true)),
+    }
 }
 
 fn set_tie_breaker(env: &mut Env<'_>, conf: &mut Section) {
@@ -206,8 +209,12 @@ fn set_tie_breaker(env: &mut Env<'_>, conf: &mut Section) {
 }
 
 /// Adds the tie breaker to a changed configuration if SBD needs it. If it returns true, the cluster must be stopped.
-pub(crate) fn add_tie_breaker(env: &mut Env<'_>, conf: &mut Section) -> bool {
-    needs_tie_breaker(env.paths, conf).then(|| set_tie_breaker(env, conf)).is_some()
+pub(crate) fn add_tie_breaker(env: &mut Env<'_>, conf: &mut Section) -> Result<bool, Error> {
+    let is_needed = needs_tie_breaker(env.paths, conf)?;
+    if is_needed {
+        set_tie_breaker(env, conf);
+    }
+    Ok(is_needed)
 }
 
 /// Asks each host whether SBD can work there with its watchdog and its disks.

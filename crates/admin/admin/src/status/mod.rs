@@ -51,7 +51,7 @@ pub struct FullStatus {
 pub fn overview(env: &Env<'_>) -> Result<Overview, Error> {
     pacemaker_client::overview("pcs", &env.store.place()).map_err(|error| match error {
         pacemaker_client::Error::NotConnected => {
-            let next = match env.paths.corosync_conf.exists() {
+            let next = match env.paths.has_cluster() {
                 true => "pcs cluster start",
                 false => "pcs host auth NODE... && pcs cluster setup NAME NODE... --start (this host has no cluster yet)",
             };
@@ -116,7 +116,9 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
         sections = Sections { operations: false, options: false, tickets: false, ..Sections::ALL };
     }
     // The property is only a copy of Corosync's name, and may be out of date.
-    let configured = conf::read_lossy(env.paths).and_then(|conf| conf.cluster_name().map(str::to_string));
+    // If the file is unreadable, the status is still useful, and has a warning about it.
+    let configured =
+        conf::find(env.paths).ok().flatten().and_then(|conf| conf.cluster_name().map(str::to_string));
     let copy = cib_model::properties::configured(&overview.cib, "cluster-name").map(str::to_string);
     let name =
         if is_live || request.has_own_corosync_conf { configured.or(copy) } else { copy.or(configured) };

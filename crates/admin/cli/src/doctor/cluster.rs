@@ -7,7 +7,7 @@ use pacemaker_client::{Cib, Place};
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, NodeSbd};
 use snapshot::health::Origin;
-use snapshot::{Code, Severity, live};
+use snapshot::{Code, Severity, Silenced, live};
 use status::protection::{Protection, Verdict};
 use xml::{Document, Element};
 
@@ -39,6 +39,12 @@ pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Ch
         return vec![passed("the SBD settings, devices and timeouts fit together")];
     }
     found.iter().map(Check::of).collect()
+}
+
+/// The warning about the traffic that the local corosync.conf configures, unless it is silenced.
+pub(super) fn unprotected_traffic(silenced: &Silenced) -> Option<String> {
+    let finding = hazards::unprotected_traffic(&live::ring()?)?;
+    (!silenced.covers(&finding.key()?)).then(|| finding.line())
 }
 
 /// The findings of the running cluster. Risks, and what an administrator has asked for, go to `warnings` and fail no check.

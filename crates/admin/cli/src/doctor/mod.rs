@@ -4,7 +4,9 @@ mod addresses;
 mod cluster;
 mod fence_ports;
 mod others;
+mod readings;
 mod resources;
+mod shared_files;
 
 use std::fmt::Display;
 use std::os::unix::fs::MetadataExt as _;
@@ -22,7 +24,7 @@ use xml::Document;
 use crate::Call;
 use crate::definition::{self, Form, JSON, Opt};
 
-const CONFIGURATION: &str = "/etc/corosync/corosync.conf";
+const CONFIGURATION: &str = corosync_conf::PATH;
 const USER: &str = "hacluster";
 const GROUP: &str = "haclient";
 
@@ -145,7 +147,14 @@ fn run(call: &Call) -> i32 {
     findings.extend(expiring_certificates().filter(|_| !call.has(RESOURCES)));
     findings.extend(cib.iter().filter(|_| is_live).flat_map(addresses::conflicts));
     let timeouts = Detection::read().ok().flatten().filter(|_| !call.has(RESOURCES));
-    let own_sbd = (!call.has(RESOURCES)).then(|| admin::sbd::local::state(&admin::Paths::default()));
+    let paths = admin::Paths::default();
+    let own_sbd = match (!call.has(RESOURCES)).then(|| admin::sbd::local::state(&paths)).transpose() {
+        Ok(state) => state,
+        Err(report) => {
+            findings.push(failed(report, format!("ls -lL {}", paths.sbd_settings.display())));
+            None
+        }
+    };
     let mut sbd = Vec::from_iter(own_sbd.clone().map(|state| (here(), state)));
     let hazards = |sbd| -> Vec<Check> {
         if call.has(RESOURCES) || is_corosync_only { Vec::new() } else { cluster::hazards(cib.as_ref(), sbd) }
@@ -155,16 +164,14 @@ fn run(call: &Call) -> i32 {
     }
     let is_for_cluster = !call.has(LOCAL) && !call.has(RESOURCES) && !is_corosync_only;
     if is_for_cluster && !call.has(NO_PCS) {
-        findings.extend(others::look(
-            &others::nodes(&snapshot::live::host_name()),
-            &silenced,
-            &mut sbd,
-            &mut warnings,
-        ));
+        findings.extend(others::look(&silenced, &mut sbd, &mut warnings));
     }
     findings.extend(hazards(sbd));
     if is_for_cluster && is_live {
         findings.extend(cluster::running(&findings, &mut warnings));
+    } else if !call.has(RESOURCES) {
+        // The findings of a running cluster include this one.
+        warnings.extend(cluster::unprotected_traffic(&silenced));
     }
     findings.iter().for_each(Check::print);
     let is_healthy = findings.iter().all(|found| found.remedy.is_none());
@@ -212,7 +219,10 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, call: &Call) -> Vec<Chec
     let mut findings = vec![programs(&call.programs, uses_pcs), user()];
     findings.extend(uses_pcs.then(|| silenceable(Code::Password, password())));
     findings.extend([agents(), silenceable(Code::FenceAgents, fence_agents())]);
-    findings.extend(uses_pcs.then(log_in));
+    if uses_pcs {
+        findings.push(log_in());
+        findings.extend(shared_files::unusable());
+    }
     findings.extend(directories().into_iter().chain(configuration()));
     if resources::is_pacemaker_ours() {
         findings.extend(resources::look());
@@ -236,7 +246,7 @@ fn expiring_certificates() -> impl Iterator<Item = Check> {
 
 /// Whether Corosync is configured and Pacemaker is not installed, as on Proxmox VE.
 fn has_only_corosync() -> bool {
-    Path::new(CONFIGURATION).exists() && !is_installed("pacemakerd")
+    !corosync_conf::is_absent(CONFIGURATION) && !is_installed("pacemakerd")
 }
 
 fn corosync_host() -> Vec<Check> {
@@ -387,8 +397,8 @@ fn password() -> Check {
     let password = lines.filter(|(name, _)| *name == USER).find_map(|(_, rest)| rest.split(':').next());
     let is_set = password.is_some_and(|hash| hash.starts_with('$'));
     // A setup over SSH issues tokens without a password.
-    let has_tokens =
-        Path::new(CONFIGURATION).exists() && admin::Paths::default().pcsd_file("pcs_users.conf").exists();
+    let has_tokens = !corosync_conf::is_absent(CONFIGURATION)
+        && admin::Paths::default().pcsd_file("pcs_users.conf").exists();
     check(
         is_set || has_tokens,
         if is_set {
@@ -459,7 +469,7 @@ fn directories() -> Vec<Check> {
 
 fn configuration() -> Vec<Check> {
     let path = Path::new(CONFIGURATION);
-    if !path.exists() {
+    if corosync_conf::is_absent(path) {
         let remedy = "relevo vip add ADDRESS --nodes A,B; or pcs host auth A B, \
                       then pcs cluster setup NAME A B --start --enable";
         return vec![failed("this host is not part of a cluster yet", remedy)];
@@ -510,7 +520,7 @@ fn services(
         "systemctl enable --now pcsd",
     );
     let mut findings = Vec::from_iter(uses_pcs.then(|| silenceable(Code::Pcsd, pcsd)));
-    if Path::new(CONFIGURATION).exists() {
+    if !corosync_conf::is_absent(CONFIGURATION) {
         let is_enabled = unit_is("is-enabled", "corosync") && unit_is("is-enabled", "pacemaker");
         let wrong = "cluster services are not enabled at boot";
         let boot = match !is_enabled && has_promotable_clone {

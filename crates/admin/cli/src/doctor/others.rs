@@ -1,18 +1,20 @@
 //! Checks the other nodes concurrently: their own problems, and pairwise ones such as clock skew and links.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::path::Path;
 use std::time::Duration;
 
 use admin::remote::{Body, Call, Client, Host, KnownHosts, ReplyError};
 use base::NodeId;
 use corosync_client::{Cfg, Cmap, Map};
+use corosync_conf::{File, Section};
 use fencer::sbd::SbdState;
 use snapshot::hazards::NodeSbd;
 use snapshot::incidents::now_ms;
 use snapshot::{Code, Silenced};
 
-use super::{CONFIGURATION, Check, Report, failed, passed};
+use super::{CONFIGURATION, Check, Report, failed, passed, shared_files};
 
 const KNOWN_HOSTS: &str = "/var/lib/pcsd/known-hosts";
 const LIMIT: Duration = Duration::from_secs(20);
@@ -22,15 +24,13 @@ const CLOCK_MS: i64 = 1_000;
 const PACKET_MIN: u64 = 1_200;
 
 /// A node of `corosync.conf`.
-pub(super) struct Node {
+struct Node {
     id: NodeId,
     name: String,
 }
 
-/// The other cluster nodes; empty if there is no cluster.
-pub(super) fn nodes(here: &str) -> Vec<Node> {
-    let text = std::fs::read_to_string(CONFIGURATION).unwrap_or_default();
-    let Ok(conf) = corosync::conf::parse(CONFIGURATION, &text) else { return Vec::new() };
+/// The other cluster nodes. A damaged file still names them.
+fn nodes(conf: &Section, here: &str) -> Vec<Node> {
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_ascii_lowercase();
     let nodes = conf
         .nodes()
@@ -38,16 +38,25 @@ pub(super) fn nodes(here: &str) -> Vec<Node> {
     nodes.filter(|node| short(&node.name) != short(here)).collect()
 }
 
-/// The findings for each of these nodes. Their SBD settings are added to `sbd`.
-pub(super) fn look(
-    nodes: &[Node],
-    silenced: &Silenced,
-    sbd: &mut Vec<NodeSbd>,
-    warnings: &mut Vec<String>,
-) -> Vec<Check> {
-    let known = KnownHosts::load(Path::new(KNOWN_HOSTS)).unwrap_or_default().hosts;
-    let (mut told, ours) =
-        (BTreeMap::<String, Vec<Check>>::new(), std::fs::read_to_string(CONFIGURATION).unwrap_or_default());
+/// The findings for each of the other nodes. Their SBD settings are added to `sbd`.
+pub(super) fn look(silenced: &Silenced, sbd: &mut Vec<NodeSbd>, warnings: &mut Vec<String>) -> Vec<Check> {
+    let unchecked = |cause: &dyn Display, path: &str| {
+        vec![failed(format!("the other nodes cannot be checked: {cause}"), format!("sudo ls -lL {path}"))]
+    };
+    let ours = match File::find(CONFIGURATION) {
+        Ok(Some(file)) => file,
+        Ok(None) => return Vec::new(),
+        Err(error) => return unchecked(&error, CONFIGURATION),
+    };
+    let conf = ours.parse_lossy();
+    let nodes = &nodes(&conf, &snapshot::live::host_name());
+    let known = match KnownHosts::load(Path::new(KNOWN_HOSTS)) {
+        Ok(known) => known.hosts,
+        Err(_) if nodes.is_empty() => return Vec::new(),
+        Err(error) => return unchecked(&error, KNOWN_HOSTS),
+    };
+
+    let mut told = BTreeMap::<String, Vec<Check>>::new();
     let mut hosts = Vec::new();
     for node in nodes {
         match known.get(&node.name) {
@@ -98,13 +107,22 @@ pub(super) fn look(
         });
     });
     client.run(calls(&hosts, "remote/get_corosync_conf"), |host, reply| {
-        if reply.is_ok_and(|text| text.trim() != ours.trim()) {
+        if reply.is_ok_and(|text| text.trim() != ours.text().trim()) {
             told.entry(host.name.clone()).or_default().push(failed(
                 format!("its {CONFIGURATION} differs from the local one"),
                 "pcs cluster sync   (run on the node with the correct file)",
             ));
         }
     });
+    let body = Body::form([("cluster_name", conf.cluster_name().unwrap_or_default())]);
+    let with_body = |call| Call { body: body.clone(), ..call };
+    client.run(calls(&hosts, "remote/get_configs").into_iter().map(with_body).collect(), |host, reply| {
+        // The first request has reported a node that does not answer.
+        if let Ok(text) = reply {
+            told.entry(host.name.clone()).or_default().extend(shared_files::differences(&text));
+        }
+    });
+
     let mut all = Vec::new();
     for node in nodes {
         let mut own = told.remove(&node.name).unwrap_or_default();

@@ -27,7 +27,7 @@ pub(super) fn is_pacemaker_ours() -> bool {
 }
 
 /// The findings of `--resources`. They include corosync.conf, unless another cluster's CIB is being checked.
-/// The second result is what this program's scheduler would do.
+/// The second result is what would change, such as the actions of this program's scheduler.
 pub(super) fn before_migration() -> (Vec<Check>, Vec<String>) {
     let is_local = std::env::var_os("CIB_file").is_none_or(|name| name.is_empty());
     let (mut findings, mut cib) = match read() {
@@ -37,10 +37,14 @@ pub(super) fn before_migration() -> (Vec<Check>, Vec<String>) {
     if is_local {
         cib = super::cluster::cib().0;
     }
-    let changes = cib.map(|cib| preview(&cib, &mut findings)).unwrap_or_default();
+    let mut changes = cib.map(|cib| preview(&cib, &mut findings)).unwrap_or_default();
+    // The check below reports a file that cannot be read.
+    if is_local && let Ok(file) = corosync_conf::File::read(CONFIGURATION) {
+        changes.extend(super::readings::differences(&file, &admin::Paths::default().corosync_authkey));
+    }
 
     if is_local
-        && Path::new(CONFIGURATION).exists()
+        && !corosync_conf::is_absent(CONFIGURATION)
         && let Err(cause) = check_corosync()
     {
         findings.retain(Check::has_failed);

@@ -215,7 +215,7 @@ pub(super) fn rsctest(shell: &mut Shell, words: &[String]) -> Result<(), Error> 
     if subjects.is_empty() {
         return Err(Error::BadArguments);
     }
-    let peers = Peers::over_ssh(shell);
+    let peers = Peers::over_ssh(shell)?;
     let members = peers.named_or_all(&[])?;
     nodes.iter().try_for_each(|node| peers.member(node).map(drop))?;
     let mut tester = Tester { peers: &peers, cluster: unpack(&doc), directory: Scratch::new()? };

@@ -95,7 +95,7 @@ fn action(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         return shell.run("crm_resource", &["--resource", id, option]);
     }
     shell.place.must_be_live("the action would run on the nodes of the real cluster")?;
-    let peers = Peers::over_ssh(shell);
+    let peers = Peers::over_ssh(shell)?;
     let command = |node: &str| peers.ssh.program(node, &["crm_resource", "--resource", id, option]);
     super::cluster::files::run_everywhere(&peers, &peers.named_or_all(&[])?, command)
 }

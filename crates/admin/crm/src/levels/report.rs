@@ -120,7 +120,7 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     };
     let rules: Vec<&str> = options.values("mask").chain([shell.settings.text(Key::SanitizeRule)]).collect();
     let as_directory = options.has("as-directory") || !shell.settings.flag(Key::ReportCompress);
-    let mut peers = Peers::over_ssh(shell);
+    let mut peers = Peers::over_ssh(shell)?;
     let request = Request {
         contents: contents(shell, &options, &now)?,
         rules: Rules::parse(&rules.join(" ")).map_err(ReportError::Rule)?,

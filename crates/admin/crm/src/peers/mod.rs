@@ -11,6 +11,7 @@ use admin::host::PcsdStatus;
 use admin::live::LiveStore;
 use admin::remote::ssh::{Prompts, Ssh};
 use admin::{Env, Force, ForceFlag, Paths};
+use corosync_conf::Section;
 
 use crate::Error;
 use crate::settings::Key;
@@ -72,10 +73,15 @@ pub(crate) fn require_root() -> Result<(), PeerError> {
     if rustix::process::geteuid().is_root() { Ok(()) } else { Err(PeerError::NotRoot) }
 }
 
+/// This node's corosync.conf, even if it is damaged; `None` if the node is in no cluster.
+pub(crate) fn local_conf() -> Result<Option<Section>, Error> {
+    conf::find(&Paths::default()).map_err(|error| std::io::Error::other(error.to_string()).into())
+}
+
 impl Peers {
     /// The hosts in corosync.conf, if there is one, over SSH.
-    pub fn over_ssh(shell: &Shell) -> Peers {
-        let conf = conf::read_lossy(&Paths::default());
+    pub fn over_ssh(shell: &Shell) -> Result<Peers, Error> {
+        let conf = local_conf()?;
         let members = conf.as_ref().map(|conf| conf.node_labels()).unwrap_or_default();
         let mut peers = Peers {
             ssh: Ssh::of_cluster(conf.as_ref()),
@@ -86,7 +92,7 @@ impl Peers {
             uses_agent: false,
         };
         peers.read_logins(shell);
-        peers
+        Ok(peers)
     }
 
     /// Only this host, which is about to get a new corosync.conf.
@@ -112,7 +118,7 @@ impl Peers {
 
     /// The nodes of the local cluster. Operations use pcsd if `pcs host auth` has set it up for all nodes, and else SSH.
     pub fn of_cluster(shell: &Shell) -> Result<Peers, Error> {
-        let mut peers = Peers { uses_pcsd: true, ..Peers::over_ssh(shell) };
+        let mut peers = Peers { uses_pcsd: true, ..Peers::over_ssh(shell)? };
         let members = &peers.members;
         if members.is_empty() {
             return Err(PeerError::NoCluster.into());
@@ -147,7 +153,7 @@ impl Peers {
 
     /// The member with this name, short name or address.
     pub fn member(&self, word: &str) -> Result<String, Error> {
-        let conf = conf::read_lossy(&Paths::default()).unwrap_or_default();
+        let conf = local_conf()?.unwrap_or_default();
         let is_short =
             |name: &&String| name.split('.').next().is_some_and(|short| short.eq_ignore_ascii_case(word));
         let mut short = self.members.iter().filter(is_short);

@@ -43,9 +43,11 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
         lines.extend(super::cluster::uidgid::lines(&context.paths).unwrap_or_default());
     }
     if has_corosync_conf(context) {
-        let text = admin::files::read_text(&context.paths.corosync_conf).unwrap_or_default();
-        let quorum: Vec<String> =
-            corosync_conf::Section::parse(&text).iter().flat_map(quorum::lines).collect();
+        let conf = conf::find(&context.paths).unwrap_or_else(|error| {
+            context.warn(format!("The nodes and the quorum options are not shown: {error}"));
+            None
+        });
+        let quorum: Vec<String> = conf.iter().flat_map(quorum::lines).collect();
         if !quorum.is_empty() {
             lines.extend([String::new(), "Quorum:".into()]);
             lines.extend(quorum.iter().map(|line| format!("  {line}")));
@@ -62,7 +64,8 @@ fn has_corosync_conf(context: &Context<'_>) -> bool {
 
 /// The name in corosync.conf takes precedence, because the property is only a copy that may be stale.
 pub(super) fn cluster_name(context: &Context<'_>, doc: &Document) -> String {
-    let engine = conf::read_lossy(&context.paths).and_then(|conf| conf.cluster_name().map(str::to_string));
+    let engine =
+        conf::find(&context.paths).ok().flatten().and_then(|conf| conf.cluster_name().map(str::to_string));
     let copy = cib_model::properties::configured(doc, "cluster-name").map(str::to_string);
     if has_corosync_conf(context) { engine.or(copy) } else { copy.or(engine) }.unwrap_or_default()
 }

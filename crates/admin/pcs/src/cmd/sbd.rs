@@ -142,7 +142,7 @@ fn status(context: &mut Context<'_>, _: &[String]) -> Outcome {
     }
     context.output("SBD STATUS\n<node name>: <installed> | <enabled> | <running>");
     context.output(lines.join("\n"));
-    for device in local::devices(&context.paths) {
+    for device in local::devices(&context.paths)? {
         let messages = local::device_messages(&mut context.env(), &device);
         context.output(format!(
             "\nMessages list on device '{device}':\n{}",

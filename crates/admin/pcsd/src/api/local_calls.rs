@@ -33,8 +33,14 @@ pub enum Own {
     AddCluster,
 }
 
-/// Answers a call about pcsd's own files or this host; `None` for any other call.
-pub async fn own(directory: &Path, user: &User, call: &Call) -> Option<Result<Value, Value>> {
+/// Answers a call about pcsd's own files or this host; `None` for any other call. `warn` receives the reports of a call that
+/// succeeds.
+pub async fn own(
+    directory: &Path,
+    user: &User,
+    call: &Call,
+    warn: impl Fn(Value),
+) -> Option<Result<Value, Value>> {
     let command = match (call.command.as_str(), call.is_old) {
         ("cfgsync-get-configs/v1", true) => GET_CONFIGS,
         (_, true) => return None,
@@ -48,18 +54,28 @@ pub async fn own(directory: &Path, user: &User, call: &Call) -> Option<Result<Va
     Some(match name {
         Own::Configs => configs(directory, text("cluster_name").unwrap_or("")),
         Own::Daemons => Ok(local::daemons().await),
-        Own::AddCluster => add_cluster(directory, text("node_name")).await,
+        Own::AddCluster => add_cluster(directory, text("node_name"), warn).await,
     })
 }
 
-async fn add_cluster(directory: &Path, node: Option<&str>) -> Result<Value, Value> {
+async fn add_cluster(directory: &Path, node: Option<&str>, warn: impl Fn(Value)) -> Result<Value, Value> {
     let missing = || report("COMMAND_INVALID_PAYLOAD", "Invalid command payload: missing field `node_name`");
     let added = clusters::add_known(directory, node.ok_or_else(missing)?).await;
-    added.map(|()| Value::Null).map_err(|error| report("OTHER", &error.to_string()))
+    for text in added.map_err(failure)?.warnings() {
+        let mut warning = report("OTHER", &text);
+        warning["severity"]["level"] = "WARNING".into();
+        warn(warning);
+    }
+    Ok(Value::Null)
+}
+
+fn failure(error: impl ToString) -> Value {
+    report("OTHER", &error.to_string())
 }
 
 fn configs(directory: &Path, asked: &str) -> Result<Value, Value> {
-    let found = sync::get(directory, &local::cluster_name(), asked);
+    let ours = local::cluster_name().map_err(failure)?;
+    let found = sync::get(directory, ours.as_deref(), asked).map_err(failure)?;
     match found["status"].as_str() {
         Some("ok") => {
             let text = |name: &str| found["configs"][name]["text"].as_str().unwrap_or("").to_string();

@@ -210,7 +210,7 @@ impl Tasks {
                 }
             });
         };
-        let (end, result) = match local_calls::own(&self.directory, user, call).await {
+        let (end, result) = match local_calls::own(&self.directory, user, call, &add_report).await {
             Some(Ok(result)) => (End::Success, result),
             Some(Err(report)) => {
                 add_report(report);

@@ -2,16 +2,14 @@
 
 use std::path::Path;
 
+use pcsd_client::settings::Settings;
+use pcsd_client::shared;
 use privileges::{Permission, Privilege, Requirement};
-use serde_json::Value;
 
 use crate::auth::user::User;
 
 /// Has all permissions, regardless of the file.
 pub const SUPERUSER: &str = "hacluster";
-/// If the file does not exist, this group has the read, write and grant permissions.
-const DEFAULT_GROUP: &str = "haclient";
-const FILE: &str = "pcs_settings.conf";
 
 /// Whether an authenticated user has a privilege on the local cluster.
 pub fn may(directory: &Path, user: &User, privilege: Privilege) -> bool {
@@ -28,7 +26,7 @@ pub fn given(directory: &Path, user: &User) -> Vec<&'static str> {
 }
 
 /// A user's permissions under the given settings.
-pub fn given_by(settings: &str, user: &User) -> Vec<&'static str> {
+pub fn given_by(settings: &Settings, user: &User) -> Vec<&'static str> {
     named(user, |access| user.name == SUPERUSER || allows(settings, user, access))
 }
 
@@ -42,36 +40,15 @@ pub fn is_allowed(directory: &Path, user: &User, access: Permission) -> bool {
     if user.name == SUPERUSER {
         return true;
     }
-    let file = match std::fs::read_to_string(directory.join(FILE)) {
-        Ok(text) => text,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return is_default(user, access),
-        // An unreadable file grants nothing.
-        Err(_) => return false,
-    };
-    allows(&file, user, access)
+    // An unreadable or damaged file grants nothing.
+    shared::load(directory).is_ok_and(|settings| allows(&settings, user, access))
 }
 
-fn is_default(user: &User, access: Permission) -> bool {
-    access != Permission::Full && user.groups.iter().any(|group| group == DEFAULT_GROUP)
-}
-
-fn allows(file: &str, user: &User, access: Permission) -> bool {
-    let Ok(settings) = serde_json::from_str::<Value>(file) else { return false };
-    // The oldest format is a plain list of clusters, without permissions.
-    if settings.is_array() {
-        return is_default(user, access);
-    }
-    let entries = settings.pointer("/permissions/local_cluster").and_then(Value::as_array);
-    entries.into_iter().flatten().any(|entry| {
-        let text = |key: &str| entry.get(key).and_then(Value::as_str).unwrap_or("");
-        let concerns = match text("type") {
-            "user" => text("name") == user.name,
-            "group" => user.groups.iter().any(|group| group == text("name")),
-            _ => false,
-        };
-        let allowed = entry.get("allow").and_then(Value::as_array).into_iter().flatten();
-        let mut allowed = allowed.filter_map(Value::as_str).filter_map(Permission::from_name);
-        concerns && allowed.any(|given| given.includes(access))
+fn allows(settings: &Settings, user: &User, access: Permission) -> bool {
+    settings.permissions.iter().any(|entry| {
+        let concerns =
+            if entry.is_group { user.groups.contains(&entry.name) } else { entry.name == user.name };
+        concerns && entry.allows(access)
     })
 }
 
@@ -86,7 +63,9 @@ mod tests {
     }
 
     fn given(file: &str) -> Vec<Permission> {
-        ALL.into_iter().filter(|access| allows(file, &alice(), *access)).collect()
+        let scratch = tempfile::tempdir().unwrap();
+        std::fs::write(scratch.path().join("pcs_settings.conf"), file).unwrap();
+        ALL.into_iter().filter(|access| is_allowed(scratch.path(), &alice(), *access)).collect()
     }
 
     fn file(kind: &str, name: &str, allow: &str) -> String {

@@ -1,79 +1,39 @@
-//! `pcs_settings.conf`, which lists the clusters that the web UI shows and the permissions on the local cluster.
+//! Shows and changes the permissions on the local cluster.
 
+use std::collections::BTreeSet;
+use std::fmt;
 use std::path::Path;
 
-use privileges::Permission;
+use pcsd_client::settings::{Entry, Settings};
+use pcsd_client::shared::{self, Rights, SharedFile};
+use privileges::{Permission, Privilege};
 use serde_json::{Map, Value, json};
 use web::Permit;
 
 use crate::auth::access;
 use crate::auth::access::is_allowed;
 use crate::auth::user::User;
+use crate::peers::convergence::{self, Round, Unstored};
 
-pub const FILE: &str = "pcs_settings.conf";
-const FORMAT: u64 = 2;
 /// The permissions that each permission implies.
 const IMPLIED: [(&str, &[&str]); 2] = [("write", &["read"]), ("full", &["read", "write", "grant"])];
 
-/// The settings, in the current format. Without a file, members of haclient have all permissions but `full`.
-fn load(directory: &Path) -> Value {
-    let usual = json!([{"type": "group", "name": "haclient", "allow": ["grant", "read", "write"]}]);
-    let whole = |version: u64, clusters: Value, permissions: Value| {
-        json!({"format_version": FORMAT, "data_version": version, "clusters": clusters,
-            "permissions": {"local_cluster": permissions}})
-    };
-    let text = match std::fs::read_to_string(directory.join(FILE)) {
-        Ok(text) => text,
-        Err(_) => return whole(0, json!([]), usual),
-    };
-    match serde_json::from_str::<Value>(&text) {
-        // The oldest format is a list of clusters.
-        Ok(clusters @ Value::Array(_)) => whole(0, clusters, usual),
-        Ok(found @ Value::Object(_)) => {
-            let part =
-                |path: &str| found.pointer(path).filter(|part| part.is_array()).cloned().unwrap_or(json!([]));
-            let version = found["data_version"].as_u64().unwrap_or(0);
-            whole(version, part("/clusters"), part("/permissions/local_cluster"))
-        }
-        _ => whole(0, json!([]), json!([])),
-    }
-}
-
-/// The other clusters that the web UI shows, each with the names of its nodes.
-pub fn clusters(directory: &Path) -> Vec<(String, Vec<String>)> {
-    let all = load(directory)["clusters"].take();
-    let read = |cluster: &Value| {
-        let nodes = cluster["nodes"].as_array()?.iter().filter_map(Value::as_str).map(str::to_string);
-        Some((cluster["name"].as_str()?.to_string(), nodes.collect()))
-    };
-    all.as_array().into_iter().flatten().filter_map(read).collect()
-}
-
-/// Saves the list of clusters. Returns the file's new text, which must be sent to all nodes.
-///
-/// # Errors
-/// If the file cannot be written.
-pub fn set_clusters(directory: &Path, clusters: &[(String, Vec<String>)]) -> std::io::Result<String> {
-    let mut settings = load(directory);
-    settings["clusters"] =
-        clusters.iter().map(|(name, nodes)| json!({"name": name, "nodes": nodes})).collect();
-    store(directory, settings)
-}
-
-fn store(directory: &Path, mut settings: Value) -> std::io::Result<String> {
-    settings["data_version"] = (settings["data_version"].as_u64().unwrap_or(0) + 1).into();
-    let text = serde_json::to_string_pretty(&settings).unwrap_or_default();
-    sys::file::replace(&directory.join(FILE), text.as_bytes(), 0o644).map(|()| text)
+/// The entries, groups first and then by name.
+fn entries(directory: &Path) -> Result<Vec<Entry>, shared::Error> {
+    let mut entries = shared::load::<Settings>(directory)?.permissions;
+    entries.sort_by_key(|entry| (entry.kind(), entry.name.clone()));
+    Ok(entries)
 }
 
 /// The permissions, with the labels and descriptions that pcs-web-ui shows.
-pub fn get(directory: &Path) -> Value {
-    let mut entries = load(directory)["permissions"]["local_cluster"].as_array().cloned().unwrap_or_default();
-    let place = |entry: &Value| [entry["type"].to_string(), entry["name"].to_string()];
-    entries.sort_by_key(place);
+///
+/// # Errors
+/// If the file is unreadable or damaged.
+pub fn get(directory: &Path) -> Result<Value, shared::Error> {
+    let entries: Vec<Value> = entries(directory)?.iter().map(Entry::to_json).collect();
     let kind =
         |code: &str, label: &str, text: &str| json!({"code": code, "label": label, "description": text});
-    json!({
+    Ok(json!({
         "user_types": [kind("user", "User", ""), kind("group", "Group", "")],
         "permission_types": [
             kind("read", "Read", "View the cluster's status and configuration"),
@@ -83,7 +43,7 @@ pub fn get(directory: &Path) -> Value {
         ],
         "permissions_dependencies": {"also_allows": IMPLIED.iter().copied().collect::<std::collections::BTreeMap<_, _>>()},
         "users_permissions": entries,
-    })
+    }))
 }
 
 /// Why a change of permissions is refused.
@@ -105,15 +65,45 @@ pub enum Refusal {
         "Permission denied\nOnly hacluster and users with Full permission can grant or revoke Full permission."
     )]
     NeedsFull,
+    /// The user had the permission only in this node's outdated copy.
+    #[error("Permission denied")]
+    NeedsGrant,
     #[error("Unable to save permissions: {reason}")]
     NotSaved { reason: String },
 }
 
+impl From<convergence::Error> for Refusal {
+    fn from(error: convergence::Error) -> Refusal {
+        Refusal::NotSaved { reason: error.to_string() }
+    }
+}
+
+/// A change that this node has stored. It is displayed as its warnings, one on each line.
+#[derive(Debug)]
+pub struct Saved {
+    /// What the request copied from this node's outdated list, and was left out.
+    outdated: Rights,
+    unstored: Unstored,
+}
+
+impl fmt::Display for Saved {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.outdated.is_empty() {
+            let rights = Vec::from_iter(self.outdated.iter().map(String::as_str)).join(", ");
+            writeln!(
+                f,
+                "Warning: these permissions were withdrawn on another node, and stay withdrawn: {rights}"
+            )?;
+        }
+        self.unstored.fmt(f)
+    }
+}
+
 /// Parses the entries of a form. Their keys are ignored.
-fn read(data: &Value) -> Result<Vec<Value>, Refusal> {
+fn read(data: &Value) -> Result<Vec<Entry>, Refusal> {
     let empty = Map::new();
     let given = data.get("permissions").and_then(Value::as_object).unwrap_or(&empty);
-    let mut entries: Vec<Value> = Vec::new();
+    let mut entries: Vec<Entry> = Vec::new();
     for entry in given.values() {
         let text = |name: &str| entry.get(name).and_then(Value::as_str).unwrap_or("").trim().to_string();
         let (name, kind) = (text("name"), text("type"));
@@ -126,56 +116,66 @@ fn read(data: &Value) -> Result<Vec<Value>, Refusal> {
         if !matches!(kind.as_str(), "user" | "group") {
             return Err(Refusal::UnknownType(kind));
         }
-        if entries.iter().any(|known| known["name"] == name.as_str() && known["type"] == kind.as_str()) {
+        if entries.iter().any(|known| known.name == name && known.kind() == kind) {
             return Err(Refusal::Duplicate { kind, name });
         }
-        let mut allow: Vec<&str> = Vec::new();
+        let mut new = Entry { is_group: kind == "group", name, allow: Vec::new() };
         let wanted = entry.get("allow").and_then(Value::as_object).into_iter().flatten();
         for (access, _) in wanted.filter(|(_, is_on)| *is_on == "1") {
-            let Some(known) = ["read", "write", "grant", "full"].into_iter().find(|known| known == access)
-            else {
-                return Err(Refusal::UnknownPermission(access.clone()));
-            };
-            allow.push(known);
-            let also = IMPLIED.iter().find(|(name, _)| *name == known);
-            allow.extend(also.into_iter().flat_map(|(_, more)| more.iter().copied()));
+            let permission = Permission::from_name(access);
+            new.allow.push(permission.ok_or_else(|| Refusal::UnknownPermission(access.clone()))?);
         }
-        allow.sort_unstable();
-        allow.dedup();
-        entries.push(json!({"type": kind, "name": name, "allow": allow}));
+        new.allow = new.effective().collect();
+        entries.push(new);
     }
     Ok(entries)
 }
 
-fn with_everything(entries: &[Value]) -> Vec<[String; 2]> {
-    let all = entries
-        .iter()
-        .filter(|entry| entry["allow"].as_array().is_some_and(|all| all.contains(&json!("full"))));
-    let mut found: Vec<_> = all.map(|entry| [entry["type"].to_string(), entry["name"].to_string()]).collect();
-    found.sort();
-    found
+fn with_everything(settings: &Settings) -> BTreeSet<(bool, &str)> {
+    let all = settings.permissions.iter().filter(|entry| entry.allows(Permission::Full));
+    all.map(|entry| (entry.is_group, entry.name.as_str())).collect()
 }
 
-/// The settings that would result from these permissions, if the user may grant them.
-fn planned(directory: &Path, user: &User, text: &str) -> Result<Value, Refusal> {
-    let data: Value = serde_json::from_str(text).map_err(|_| Refusal::InvalidJson)?;
-    let entries = read(&data)?;
-    let mut settings = load(directory);
-    let old = settings["permissions"]["local_cluster"].as_array().cloned().unwrap_or_default();
-    if with_everything(&old) != with_everything(&entries) && !is_allowed(directory, user, Permission::Full) {
+/// The settings that a change replaces. A damaged file grants nothing, and the superuser may replace it.
+fn present(directory: &Path) -> Result<Settings, Refusal> {
+    match shared::load(directory) {
+        Err(shared::Error::Damaged(_)) => Ok(Settings { permissions: Vec::new(), ..Settings::default() }),
+        other => other.map_err(|error| Refusal::NotSaved { reason: error.to_string() }),
+    }
+}
+
+fn requested(text: &str) -> Result<Vec<Entry>, Refusal> {
+    read(&serde_json::from_str(text).map_err(|_| Refusal::InvalidJson)?)
+}
+
+fn check_full(directory: &Path, user: &User, old: &Settings, new: &Settings) -> Result<(), Refusal> {
+    if with_everything(old) != with_everything(new) && !is_allowed(directory, user, Permission::Full) {
         return Err(Refusal::NeedsFull);
     }
-    settings["permissions"]["local_cluster"] = entries.into();
-    Ok(settings)
+    Ok(())
 }
 
-/// Saves the permissions. Returns the file's new text, which must be sent to all nodes.
+/// Saves the permissions on all nodes that can be reached.
 ///
 /// # Errors
 /// [`Refusal`].
-pub fn set(directory: &Path, user: &User, text: &str) -> Result<String, Refusal> {
-    let settings = planned(directory, user, text)?;
-    store(directory, settings).map_err(|error| Refusal::NotSaved { reason: error.to_string() })
+pub async fn set(directory: &Path, user: &User, text: &str) -> Result<Saved, Refusal> {
+    let permissions = requested(text)?;
+    let seen = present(directory)?;
+
+    let round = Round::begin(directory).await?;
+    if !access::may(directory, user, Privilege::ChangePermissions) {
+        return Err(Refusal::NeedsGrant);
+    }
+
+    // A request has the whole list, which its sender has built from this node's copy.
+    let old = present(directory)?;
+    let mut new = Settings { permissions, ..old.clone() };
+    let outdated = &(&seen.rights() - &old.rights()) & &new.rights();
+    new.withdraw(&outdated, None);
+    check_full(directory, user, &old, &new)?;
+
+    Ok(Saved { outdated, unstored: round.change(&old, new).await? })
 }
 
 /// The permissions that the user would lose through this change.
@@ -183,27 +183,24 @@ pub fn set(directory: &Path, user: &User, text: &str) -> Result<String, Refusal>
 /// # Errors
 /// The same [`Refusal`] as from [`set`].
 pub fn losses(directory: &Path, user: &User, text: &str) -> Result<Vec<&'static str>, Refusal> {
-    let after = access::given_by(&planned(directory, user, text)?.to_string(), user);
-    let mut before = access::given(directory, user);
+    let old = present(directory)?;
+    let new = Settings { permissions: requested(text)?, ..old.clone() };
+    check_full(directory, user, &old, &new)?;
+
+    let after = access::given_by(&new, user);
+    let mut before = access::given_by(&old, user);
     before.retain(|name| !after.contains(name));
     Ok(before)
 }
 
-/// The entries as the web UI shows them.
+/// The entries as the web UI shows them. An unreadable or damaged file grants nothing, so it has none.
 pub fn permits(directory: &Path) -> Vec<Permit> {
-    let all = get(directory)["users_permissions"].take();
-    let read = |entry: &Value| {
-        let allow = entry["allow"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        Some(Permit {
-            is_group: entry["type"] == "group",
-            name: entry["name"].as_str()?.to_string(),
-            allow: Permission::ALL
-                .into_iter()
-                .filter(|right| allow.clone().any(|name| name == right.name()))
-                .collect(),
-        })
+    let permit = |entry: Entry| Permit {
+        is_group: entry.is_group,
+        allow: Permission::ALL.into_iter().filter(|right| entry.allow.contains(right)).collect(),
+        name: entry.name,
     };
-    all.as_array().into_iter().flatten().filter_map(read).collect()
+    entries(directory).unwrap_or_default().into_iter().map(permit).collect()
 }
 
 #[cfg(test)]
@@ -213,6 +210,12 @@ mod tests {
 
     fn user(name: &str) -> User {
         User { name: name.into(), groups: vec!["haclient".into()] }
+    }
+
+    /// The directory has no known hosts, so no other node is contacted.
+    fn set(directory: &Path, user: &User, text: &str) -> Result<Saved, Refusal> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(super::set(directory, user, text))
     }
 
     #[test]
@@ -225,7 +228,7 @@ mod tests {
             set(&directory, &user(by), &data.to_string())
         };
         give("bob", "write").unwrap();
-        let found = get(&directory);
+        let found = get(&directory).unwrap();
         assert_eq!(
             found["users_permissions"][1],
             json!({"type": "user", "name": "alice", "allow": ["read", "write"]})
@@ -238,8 +241,8 @@ mod tests {
         assert_eq!(losses(&directory, &user(SUPERUSER), r#"{"permissions": {}}"#), Ok(vec![]));
         let seen = permits(&directory);
         assert_eq!((seen[0].name.as_str(), seen[0].is_group, seen[1].allow.len()), ("haclient", true, 2));
-        let text = give(SUPERUSER, "full").unwrap();
-        assert_eq!(serde_json::from_str::<Value>(&text).unwrap()["data_version"], 2);
+        give(SUPERUSER, "full").unwrap();
+        assert_eq!(present(&directory).unwrap().data_version, 2);
         assert!(matches!(give("bob", "read"), Err(Refusal::NeedsFull)), "to take it away as well");
         for (wrong, why) in [
             (json!({"0": {"type": "user"}}), "Missing user name"),

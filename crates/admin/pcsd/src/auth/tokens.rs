@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn tokens_of_an_earlier_release_are_accepted() {
         let stored = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../relevo/tests/stored/pcsd");
-        let hosts = crate::node::known_hosts::load(&stored).hosts;
+        let hosts = crate::node::known_hosts::load(&stored).unwrap().hosts;
         assert_eq!(hosts.keys().collect::<Vec<_>>(), ["nodo1.example.com", "nodo2.example.com"]);
         let own = &hosts["nodo1.example.com"].token;
         assert_eq!(Tokens::new(&stored).user(own).as_deref(), Some("hacluster"));

@@ -26,6 +26,11 @@ pub struct User {
 }
 
 impl User {
+    /// The user for requests that pcsd makes on its own behalf.
+    pub fn superuser() -> User {
+        User { name: crate::auth::access::SUPERUSER.into(), groups: vec!["haclient".into()] }
+    }
+
     /// The value of `CIB_user_groups`, in which spaces separate the names. A name that contains white space is omitted,
     /// because the receiver would take its words for other groups.
     pub fn group_list(&self) -> String {

@@ -3,9 +3,8 @@
 use std::path::Path;
 
 use pcsd_client::known_hosts::{self, KnownHosts};
+use pcsd_client::shared::{self, SharedFile, Withdrawals};
 use serde_json::{Map, Value};
-
-const FILE: &str = "known-hosts";
 
 #[derive(Debug, thiserror::Error)]
 pub enum ChangeError {
@@ -13,26 +12,40 @@ pub enum ChangeError {
     Request(#[from] known_hosts::ChangeError),
     #[error(transparent)]
     File(#[from] known_hosts::Error),
+    #[error(transparent)]
+    Withdrawals(#[from] shared::Error),
 }
 
-pub fn load(directory: &Path) -> KnownHosts {
-    KnownHosts::load_lossy(&directory.join(FILE))
+/// # Errors
+/// If the file exists but cannot be read.
+pub fn load(directory: &Path) -> Result<KnownHosts, known_hosts::Error> {
+    KnownHosts::load_lossy(&directory.join(KnownHosts::NAME))
 }
 
 /// The entries of those of these hosts that are known.
-pub fn entries(directory: &Path, names: &[String]) -> Map<String, Value> {
-    let known = load(directory);
-    known.entries(names.iter().filter_map(|name| known.hosts.get(name)))
+///
+/// # Errors
+/// As [`load`].
+pub fn entries(directory: &Path, names: &[String]) -> Result<Map<String, Value>, known_hosts::Error> {
+    let known = load(directory)?;
+    Ok(known.entries(names.iter().filter_map(|name| known.hosts.get(name))))
 }
 
 /// Applies a `known_hosts_change` request to the file.
 ///
 /// # Errors
-/// If the request is malformed, or the file cannot be written.
+/// If the request is malformed, or the file cannot be read or written.
 pub fn change(directory: &Path, request: &Value) -> Result<(), ChangeError> {
-    let mut known = load(directory);
+    let old = load(directory)?;
+    let mut known = old.clone();
     known.apply_change(request)?;
-    Ok(known.save(&directory.join(FILE))?)
+    // The node that made a change receives it too, and must end with the same version as the others.
+    if known.has_same_content(&old) {
+        return Ok(());
+    }
+
+    Withdrawals::update::<KnownHosts>(directory, |record| record.forget(&known.rights()))?;
+    Ok(known.save(&directory.join(KnownHosts::NAME))?)
 }
 
 #[cfg(test)]
@@ -49,7 +62,7 @@ mod tests {
         change(&directory, &json!({"known_hosts_add": {"a": host("1"), "b": host("2")}})).unwrap();
         change(&directory, &json!({"known_hosts_add": {"a": host("3")}, "known_hosts_remove": ["b"]}))
             .unwrap();
-        let known = load(&directory).hosts;
+        let known = load(&directory).unwrap().hosts;
         assert_eq!(known.len(), 1);
         assert_eq!(known["a"].token, "3");
         assert!(change(&directory, &json!({})).is_err());
@@ -69,9 +82,8 @@ mod tests {
                 let data = json!({"known_hosts_add": {&name: host}, "known_hosts_remove": [&remove]});
                 let _ = change(&directory, &data);
             }
-            let known = load(&directory).hosts;
+            let known = load(&directory).unwrap().hosts;
             proptest::prop_assert!(remove == name || known.contains_key(&name));
-            std::fs::remove_file(directory.join("known-hosts")).unwrap();
         }
     }
 }

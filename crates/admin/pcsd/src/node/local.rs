@@ -2,26 +2,58 @@
 
 use std::path::Path;
 
+use corosync_conf::{File, Node, ReadError, Section};
 use serde_json::{Map, Value, json};
+use sys::rtnl::Rtnl;
 
 use crate::node::services;
 
 pub const COROSYNC_CONF: &str = corosync_conf::PATH;
 pub const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 
-/// Empty if this node is not in a cluster.
-pub fn cluster_name() -> String {
-    totem("cluster_name").unwrap_or_default()
+/// This node's cluster, as far as corosync.conf can be parsed.
+pub struct Cluster(Section);
+
+impl Cluster {
+    /// `None` if this node is in no cluster.
+    ///
+    /// # Errors
+    /// When corosync.conf exists but cannot be read.
+    pub fn find() -> Result<Option<Cluster>, ReadError> {
+        Ok(File::find(COROSYNC_CONF)?.map(|file| Cluster(file.parse_lossy())))
+    }
+
+    pub fn name(&self) -> &str {
+        self.0.cluster_name().unwrap_or_default()
+    }
+
+    pub fn uuid(&self) -> Option<&str> {
+        self.0.value_in("totem", "cluster_uuid")
+    }
+
+    pub fn members(&self) -> Vec<String> {
+        self.0.node_labels()
+    }
+
+    /// The members other than this node. If this node has neither its name nor a numeric address, it is included.
+    pub fn peers(&self) -> Vec<String> {
+        let host_name = snapshot::live::host_name();
+        let own = Rtnl::open().and_then(|mut kernel| kernel.addresses()).unwrap_or_default();
+        let is_own = |address: &str| own.iter().any(|it| address.parse() == Ok(it.ip));
+        let is_here = |node: &Node<'_>| {
+            node.name().is_some_and(|name| snapshot::live::is_same_host(name, &host_name))
+                || node.address(0).is_some_and(is_own)
+        };
+        self.0.nodes().filter(|node| !is_here(node)).filter_map(Node::label).map(str::to_string).collect()
+    }
 }
 
-pub fn totem(key: &str) -> Option<String> {
-    let text = std::fs::read_to_string(COROSYNC_CONF).ok()?;
-    corosync_conf::Section::parse_lossy(&text).value_in("totem", key).map(str::to_string)
-}
-
-/// The names of the local cluster's nodes.
-pub fn members() -> Vec<String> {
-    snapshot::live::facts(None).into_iter().flat_map(|facts| facts.nodes).map(|(name, _)| name).collect()
+/// The name of this node's cluster, if it is in one.
+///
+/// # Errors
+/// As [`Cluster::find`].
+pub fn cluster_name() -> Result<Option<String>, ReadError> {
+    Ok(Cluster::find()?.map(|cluster| cluster.name().to_string()))
 }
 
 /// Software versions, each as a list of numbers.
@@ -66,7 +98,7 @@ pub async fn check_host() -> Value {
             VERSIONS.iter().find(|(known, _)| *known == name).map(|(_, version)| *version).into();
         all.insert(name.to_string(), state);
     }
-    let exists = Path::new(COROSYNC_CONF).exists() || Path::new(CIB).exists();
+    let exists = !corosync_conf::is_absent(COROSYNC_CONF) || Path::new(CIB).exists();
     json!({"services": all, "cluster_configuration_exists": exists})
 }
 

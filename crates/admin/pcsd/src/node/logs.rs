@@ -4,7 +4,7 @@ use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use corosync_conf::Section;
+use corosync_conf::File;
 use event_log::Mask;
 use web::{Filter, NodeLog};
 
@@ -23,9 +23,9 @@ const PACEMAKER_LOG: &str = "/var/log/pacemaker/pacemaker.log";
 /// The latest lines that contain the filter's words. `filter.show` names the daemon; the default is Pacemaker.
 pub async fn read(filter: &Filter) -> Result<NodeLog, String> {
     let (unit, file) = match filter.show.as_str() {
-        "corosync" => ("corosync", corosync_file()),
+        "corosync" => ("corosync", corosync_file()?),
         "pcsd" => ("pcsd", Some(crate::settings::LOG_FILE.into())),
-        _ => ("pacemaker", Some(pacemaker_file())),
+        _ => ("pacemaker", Some(pacemaker_file()?)),
     };
     let (source, text) = match file.filter(|file| file.is_file()) {
         Some(file) => {
@@ -50,18 +50,22 @@ pub async fn read(filter: &Filter) -> Result<NodeLog, String> {
     Ok(NodeLog { source, lines: masked_lines(&text, filter, &mask) })
 }
 
-fn pacemaker_file() -> PathBuf {
-    let mut texts = PACEMAKER_SETTINGS.iter().filter_map(|path| std::fs::read_to_string(path).ok());
-    let set = texts.find_map(|text| {
-        sys::env_file::assignments(&text).find(|(name, value)| name == "PCMK_logfile" && !value.is_empty())
-    });
-    set.map_or(PACEMAKER_LOG.into(), |(_, path)| path.into())
+fn pacemaker_file() -> Result<PathBuf, String> {
+    for path in PACEMAKER_SETTINGS {
+        let text = sys::env_file::read(path).map_err(|error| format!("{path}: {error}"))?;
+        let file = text.and_then(|text| sys::env_file::value(&text, "PCMK_logfile"));
+        if let Some(file) = file.filter(|file| !file.is_empty()) {
+            return Ok(file.into());
+        }
+    }
+    Ok(PACEMAKER_LOG.into())
 }
 
-fn corosync_file() -> Option<PathBuf> {
-    let conf = Section::parse_lossy(&std::fs::read_to_string(corosync_conf::PATH).ok()?);
-    let logging = conf.all("logging").find(|logging| logging.value("to_logfile") == Some("yes"))?;
-    logging.value("logfile").map(PathBuf::from)
+fn corosync_file() -> Result<Option<PathBuf>, String> {
+    let file = File::find(corosync_conf::PATH).map_err(|error| error.to_string())?;
+    let conf = file.map(|file| file.parse_lossy()).unwrap_or_default();
+    let logging = conf.all("logging").find(|logging| logging.value("to_logfile") == Some("yes"));
+    Ok(logging.and_then(|logging| logging.value("logfile")).map(PathBuf::from))
 }
 
 /// The last complete lines of a file.

@@ -6,14 +6,15 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use pcsd_client::known_hosts::Host;
+use pcsd_client::settings::{Cluster, Settings};
+use pcsd_client::shared;
 use serde_json::{Map, Value, json};
 use web::OtherCluster;
 
 use crate::auth::user::User;
-use crate::auth::{access, permissions};
 use crate::log::Log;
 use crate::node::{known_hosts, local};
-use crate::peers::forward;
+use crate::peers::convergence::{self, Round, Unstored};
 use crate::worker::client;
 use crate::worker::client::Call;
 
@@ -48,8 +49,12 @@ pub enum ListError {
     NoCluster(String),
     #[error(transparent)]
     KnownHosts(#[from] known_hosts::ChangeError),
+    #[error(transparent)]
+    LocalCluster(#[from] corosync_conf::ReadError),
+    #[error(transparent)]
+    File(#[from] shared::Error),
     #[error("cannot save the list: {0}")]
-    Store(#[from] std::io::Error),
+    Store(#[from] convergence::Error),
 }
 
 /// The cached state of the other clusters.
@@ -85,10 +90,9 @@ impl OtherClusters {
 
 /// Sends a request to those hosts for which there is a token, and returns the responses that are JSON objects.
 async fn ask(directory: &Path, hosts: &[String], path: &str, limit_s: i64) -> Map<String, Value> {
-    let superuser = User { name: access::SUPERUSER.into(), groups: vec!["haclient".into()] };
     let params = json!({"path": path, "form": {"version": "2"}, "hosts": hosts});
     let order = Call { request_timeout: Some(limit_s), ..Call::new("nodes.ask", params) };
-    let answers = match client::call(directory, &superuser, &order).await.result {
+    let answers = match client::call(directory, &User::superuser(), &order).await.result {
         Value::Object(answers) => answers,
         _ => Map::new(),
     };
@@ -100,9 +104,10 @@ async fn ask(directory: &Path, hosts: &[String], path: &str, limit_s: i64) -> Ma
 }
 
 async fn look_at_all(directory: &Path) -> Vec<OtherCluster> {
-    let mut clusters = permissions::clusters(directory);
+    // The synchronisation logs an unusable file, and the doctor reports it.
+    let mut clusters = listed(directory).unwrap_or_default();
     clusters.truncate(CLUSTERS_MAX);
-    let known = known_hosts::load(directory).hosts;
+    let known = known_hosts::load(directory).unwrap_or_default().hosts;
     let some = |nodes: &[String]| -> Vec<String> {
         nodes.iter().filter(|node| known.contains_key(*node)).take(MAX_QUERIED_NODES).cloned().collect()
     };
@@ -149,67 +154,94 @@ fn other_cluster(name: &str, host: &Host, answer: &Value) -> OtherCluster {
     }
 }
 
-/// The nodes of a listed cluster or of the local cluster.
-pub fn nodes(directory: &Path, cluster: &str) -> Option<Vec<String>> {
-    if !cluster.is_empty() && cluster == local::cluster_name() {
-        return Some(local::members());
-    }
-    permissions::clusters(directory).into_iter().find(|(name, _)| name == cluster).map(|(_, nodes)| nodes)
+fn listed(directory: &Path) -> Result<Vec<Cluster>, shared::Error> {
+    Ok(shared::load::<Settings>(directory)?.clusters)
 }
 
-/// Adds a cluster to the list. Its nodes must be known hosts.
-pub async fn remember(directory: &Path, cluster: String, nodes: Vec<String>) -> Result<(), ListError> {
-    let all = with(directory, cluster, nodes)?;
-    keep(directory, all).await
+/// The local cluster, if there is one, and then those on the list.
+pub fn all(directory: &Path) -> Result<Vec<Cluster>, ListError> {
+    let own = local::Cluster::find()?.filter(|cluster| !cluster.name().is_empty());
+    let mut all = listed(directory)?;
+    if let Some(own) = own {
+        all.retain(|(name, _)| name != own.name());
+        all.insert(0, (own.name().into(), own.members()));
+    }
+    Ok(all)
+}
+
+/// The nodes of a listed cluster or of the local cluster.
+pub fn nodes(directory: &Path, cluster: &str) -> Result<Option<Vec<String>>, ListError> {
+    // The superuser must be able to repair a damaged list through the local cluster.
+    if let Some(own) = local::Cluster::find()?.filter(|own| own.name() == cluster) {
+        return Ok(Some(own.members()));
+    }
+    Ok(listed(directory)?.into_iter().find(|(name, _)| name == cluster).map(|(_, nodes)| nodes))
+}
+
+/// Adds a cluster to the list, unless it is the local one. Its nodes must be known hosts.
+pub async fn remember(directory: &Path, cluster: String, nodes: Vec<String>) -> Result<Unstored, ListError> {
+    if local::cluster_name()?.as_ref() == Some(&cluster) {
+        return Ok(Unstored::default());
+    }
+    change(directory, |all| add(all, cluster, nodes)).await
 }
 
 /// Updates the list after a cluster's nodes have changed.
 pub async fn follow(directory: &Path, log: &Log, cluster: &str, members: Vec<String>) {
-    let mut all = permissions::clusters(directory);
-    let Some((_, nodes)) = all.iter_mut().find(|(name, _)| name == cluster) else { return };
-    let is_same = nodes.len() == members.len() && nodes.iter().all(|node| members.contains(node));
-    if members.is_empty() || is_same {
+    let is_outdated = |(name, nodes): &Cluster| {
+        let is_same = nodes.len() == members.len() && nodes.iter().all(|node| members.contains(node));
+        name == cluster && !is_same
+    };
+    if members.is_empty() || !listed(directory).is_ok_and(|all| all.iter().any(is_outdated)) {
         return;
     }
-    *nodes = members;
-    if let Err(error) = keep(directory, all).await {
-        log.warning(&error.to_string());
+
+    let update = |all: &mut Vec<Cluster>| {
+        for (_, nodes) in all.iter_mut().filter(|(name, _)| name == cluster) {
+            nodes.clone_from(&members);
+        }
+        Ok(())
+    };
+    match change(directory, update).await {
+        Ok(unstored) => unstored.warnings().for_each(|text| log.warning(&text)),
+        Err(error) => log.warning(&error.to_string()),
     }
 }
 
-pub async fn forget(directory: &Path, gone: &[String]) -> Result<(), ListError> {
-    if let Some(own) = gone.iter().find(|name| **name == local::cluster_name()) {
-        return Err(ListError::OwnCluster(own.clone()));
+pub async fn forget(directory: &Path, gone: &[String]) -> Result<Unstored, ListError> {
+    if let Some(own) = local::cluster_name()?.filter(|own| gone.contains(own)) {
+        return Err(ListError::OwnCluster(own));
     }
-    let left = permissions::clusters(directory).into_iter().filter(|(name, _)| !gone.contains(name));
-    keep(directory, left.collect()).await
+
+    let remove = |all: &mut Vec<Cluster>| {
+        all.retain(|(name, _)| !gone.contains(name));
+        Ok(())
+    };
+    change(directory, remove).await
 }
 
 /// Adds the cluster of a known host to the list.
-pub async fn add_known(directory: &Path, node: &str) -> Result<(), ListError> {
-    let (cluster, nodes, tokens) = members(directory, node).await?;
-    let all = with(directory, cluster, nodes)?;
-    let known = known_hosts::load(directory).hosts;
-    let new: Map<String, Value> = tokens.into_iter().filter(|(name, _)| !known.contains_key(name)).collect();
-    known_hosts::change(directory, &json!({ "known_hosts_add": new }))?;
-    keep(directory, all).await
+pub async fn add_known(directory: &Path, node: &str) -> Result<Unstored, ListError> {
+    let (cluster, nodes, mut tokens) = members(directory, node).await?;
+    let add_with_tokens = |all: &mut Vec<Cluster>| {
+        add(all, cluster, nodes)?;
+        let known = known_hosts::load(directory).map_err(known_hosts::ChangeError::File)?.hosts;
+        tokens.retain(|name, _| !known.contains_key(name));
+        Ok(known_hosts::change(directory, &json!({ "known_hosts_add": tokens }))?)
+    };
+    change(directory, add_with_tokens).await
 }
 
-/// The list with another cluster, unless the list is full or the name is taken.
-fn with(
-    directory: &Path,
-    cluster: String,
-    nodes: Vec<String>,
-) -> Result<Vec<(String, Vec<String>)>, ListError> {
-    let mut all = permissions::clusters(directory);
-    if cluster == local::cluster_name() || all.iter().any(|(known, _)| *known == cluster) {
+/// Adds a cluster, unless the list is full or the name is taken.
+fn add(all: &mut Vec<Cluster>, cluster: String, nodes: Vec<String>) -> Result<(), ListError> {
+    if local::cluster_name()?.as_ref() == Some(&cluster) || all.iter().any(|(known, _)| *known == cluster) {
         return Err(ListError::NameInUse(cluster));
     }
     if all.len() >= CLUSTERS_MAX {
         return Err(ListError::Full);
     }
     all.push((cluster, nodes));
-    Ok(all)
+    Ok(())
 }
 
 type Members = (String, Vec<String>, Map<String, Value>);
@@ -235,17 +267,16 @@ async fn members(directory: &Path, node: &str) -> Result<Members, ListError> {
     Ok((cluster, nodes, tokens))
 }
 
-/// Saves the list, and sends it and the known hosts to the other nodes.
-async fn keep(directory: &Path, clusters: Vec<(String, Vec<String>)>) -> Result<(), ListError> {
-    let settings = permissions::set_clusters(directory, &clusters)?;
-    let cluster = local::cluster_name();
-    if !cluster.is_empty() {
-        let hosts = std::fs::read_to_string(directory.join("known-hosts")).unwrap_or_default();
-        let file = |text: &str| json!({"type": "file", "text": text});
-        let configs = json!({permissions::FILE: file(&settings), "known-hosts": file(&hosts)});
-        forward::sync_configs(directory, &cluster, &configs).await;
-    }
-    Ok(())
+/// Edits the newest list, and sends it and the known hosts to the other nodes.
+async fn change(
+    directory: &Path,
+    edit: impl FnOnce(&mut Vec<Cluster>) -> Result<(), ListError>,
+) -> Result<Unstored, ListError> {
+    let round = Round::begin(directory).await?;
+    let old = shared::load::<Settings>(directory)?;
+    let mut new = old.clone();
+    edit(&mut new.clusters)?;
+    Ok(round.change(&old, new).await?)
 }
 
 #[cfg(test)]

@@ -7,15 +7,12 @@ use std::time::Duration;
 use base64::Engine as _;
 use pcsd_client::Request;
 use pcsd_client::known_hosts::Host;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::task::JoinSet;
 
 use crate::auth::user::User;
-use crate::auth::{access, permissions};
 use crate::http::answer::Answer;
-use crate::node::{known_hosts, local};
-use crate::worker::client;
-use crate::worker::client::Call;
+use crate::node::known_hosts;
 
 /// The result of a request to a node.
 pub enum Reply {
@@ -45,7 +42,11 @@ pub async fn ask_node(
     request: &Request,
     limit: Duration,
 ) -> Reply {
-    let Some(host) = known_hosts::load(directory).hosts.remove(node) else { return Reply::NotAuthorized };
+    let mut known = match known_hosts::load(directory) {
+        Ok(known) => known,
+        Err(error) => return Reply::Unreachable(error.to_string()),
+    };
+    let Some(host) = known.hosts.remove(node) else { return Reply::NotAuthorized };
     match ask(&host, user, request, limit).await {
         // API v1 reports a rejected token with status 200.
         Ok(answer) if answer.code == 401 || is_refusal(&answer.text) => Reply::NotAuthorized,
@@ -115,38 +116,17 @@ fn identity(user: &User) -> Result<String, SendError> {
     Ok(format!("CIB_user={};CIB_user_groups={groups}", user.name))
 }
 
-/// Sends synchronised files to the other nodes as the superuser. The caller has checked the user's permissions.
-pub async fn sync_configs(directory: &Path, cluster: &str, configs: &Value) {
-    let superuser = User { name: access::SUPERUSER.into(), groups: vec!["haclient".into()] };
-    let configs = json!({"cluster_name": cluster, "configs": configs});
-    let form = json!({"configs": configs.to_string()});
-    let order = Call::new("nodes.ask", json!({"path": "remote/set_configs", "form": form}));
-    client::call(directory, &superuser, &order).await;
-}
-
-/// Saves new permissions here and on the other nodes. The caller has checked that the user may grant permissions.
+/// The request that passes on the tokens of these nodes.
 ///
 /// # Errors
-/// See [`permissions::set`].
-pub async fn set_permissions(
+/// If the known hosts cannot be read.
+pub fn tokens_request(
     directory: &Path,
-    user: &User,
-    request: &str,
-) -> Result<(), permissions::Refusal> {
-    let text = permissions::set(directory, user, request)?;
-    let cluster = local::cluster_name();
-    if !cluster.is_empty() {
-        // A node that is down receives the file with the next change.
-        sync_configs(directory, &cluster, &json!({permissions::FILE: {"type": "file", "text": text}})).await;
-    }
-    Ok(())
-}
-
-/// The request that passes on the tokens of these nodes.
-pub fn tokens_request(directory: &Path, names: &[String]) -> Request {
-    let hosts = known_hosts::entries(directory, names);
+    names: &[String],
+) -> Result<Request, pcsd_client::known_hosts::Error> {
+    let hosts = known_hosts::entries(directory, names)?;
     let data = json!({"known_hosts_add": hosts, "known_hosts_remove": []}).to_string();
-    Request::form("remote/known_hosts_change", &[("data_json", &data)])
+    Ok(Request::form("remote/known_hosts_change", &[("data_json", &data)]))
 }
 
 #[cfg(test)]

@@ -49,7 +49,11 @@ pub async fn call(name: &str, form: &HashMap<String, String>, user: &User) -> Op
         "qdevice_client_stop" => service("stop", DEVICE, DEVICE).await,
         "sbd_enable" => service("enable", "sbd", "SBD").await,
         "sbd_disable" => service("disable", "sbd", "SBD").await,
-        "get_sbd_config" => local(user, LocalOperation::GetSbdConfig, "").await,
+        "get_sbd_config" => match admin::sbd::local::find_config(&admin::Paths::default()) {
+            // Clients take status 400 to mean that there is no file, and write a new one.
+            Err(report) => Answer { code: 500, text: report.to_string() },
+            Ok(_) => local(user, LocalOperation::GetSbdConfig, "").await,
+        },
         "set_sbd_config" => match form.get("config") {
             None => Answer::bad("Parameter \"config\" required"),
             Some(config) => {

@@ -8,6 +8,7 @@ use admin::host::network::{self, Network};
 use admin::{Code, Force, ForceFlag};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use corosync_conf::{File, ReadError};
 use privileges::Entrance;
 use procedures::maintenance::inquiry;
 use serde_json::{Map, Value, json};
@@ -18,11 +19,12 @@ use crate::auth::{access, permissions};
 use crate::http::answer::Answer;
 use crate::http::certificate::TlsConfig;
 use crate::http::request::{DataError, data};
-use crate::node::local::{COROSYNC_CONF, check_host, cluster_name, members, software, totem};
+use crate::node::local::{COROSYNC_CONF, Cluster, check_host, software};
 use crate::node::services::systemctl;
+use crate::node::sync::Schedule;
 use crate::node::{files, known_hosts, logs, programs, sync};
 use crate::peers::forward::Reply;
-use crate::peers::{forward, overview};
+use crate::peers::{convergence, forward, overview};
 use crate::remote::{add_ons, legacy, status};
 use crate::worker::client;
 use crate::worker::client::{Call, End};
@@ -70,7 +72,17 @@ pub async fn call(name: &str, form: &HashMap<String, String>, context: &CallCont
     if let Some(change) = legacy::find(name) {
         return Some(legacy::execute(change, form, context.directory, context.user).await);
     }
+    if let Some(answer) = about_cluster(name, form, context).await {
+        return Some(answer);
+    }
+
+    let had_no_cluster = corosync_conf::is_absent(COROSYNC_CONF);
     if let Some(answer) = settings(name, form, context).await {
+        let has_joined = had_no_cluster && !corosync_conf::is_absent(COROSYNC_CONF);
+        if has_joined && !Schedule::read(context.directory).is_suspended {
+            // The periodic exchange repeats this, and logs a failure.
+            let _ = convergence::exchange(context.directory).await;
+        }
         return Some(answer);
     }
     if let Some(answer) = add_ons::call(name, form, context.user).await {
@@ -160,13 +172,6 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
             .await
         }
         "pacemaker_node_status" => Answer::ok(status::local_node(context.user).await.to_string()),
-        "status" => match form.get("version").map_or("1", String::as_str) {
-            "2" => Answer::ok(node_status(form, context).await.to_string()),
-            other => Answer::bad(format!("Unsupported version '{other}' of status requested")),
-        },
-        "cluster_status" => cluster_status(context)
-            .await
-            .map_or_else(Answer::denied, |reported| Answer::ok(reported.to_string())),
         "remove_nodes_from_cib" => remove_nodes(context.user, form).await,
         "cluster_status_plaintext" => {
             library_call("status-full-cluster-status-plaintext/v1", form, context).await
@@ -219,15 +224,65 @@ async fn log(form: &HashMap<String, String>, user: &User) -> Answer {
     logs::read(&filter).await.map_or_else(Answer::bad, |log| Answer::ok(json!(log).to_string()))
 }
 
+/// The calls whose answer depends on the cluster that this node is in.
+async fn about_cluster(
+    name: &str,
+    form: &HashMap<String, String>,
+    context: &CallContext<'_>,
+) -> Option<Answer> {
+    if !matches!(
+        name,
+        "status" | "cluster_status" | "get_cluster_known_hosts" | "get_configs" | "set_configs"
+    ) {
+        return None;
+    }
+    let cluster = match Cluster::find() {
+        Ok(cluster) => cluster,
+        Err(error) => return Some(Answer::bad(error.to_string())),
+    };
+
+    let cluster = cluster.as_ref();
+    let ours = cluster.map(Cluster::name);
+    Some(match name {
+        "status" => match form.get("version").map_or("1", String::as_str) {
+            "2" => Answer::ok(node_status(form, cluster, context).await.to_string()),
+            other => Answer::bad(format!("Unsupported version '{other}' of status requested")),
+        },
+        "cluster_status" => cluster_status(cluster, context)
+            .await
+            .map_or_else(Answer::denied, |reported| Answer::ok(reported.to_string())),
+        "get_cluster_known_hosts" => {
+            // The tokens of other clusters on the list must not be disclosed.
+            let members = cluster.map(Cluster::members).unwrap_or_default();
+            json_or_error(known_hosts::entries(context.directory, &members).map(Value::Object))
+        }
+        "get_configs" => {
+            let asked = form.get("cluster_name").map_or("", String::as_str);
+            json_or_error(sync::get(context.directory, ours, asked))
+        }
+        _ => Answer::ok(sync::set(context.directory, ours, form).to_string()),
+    })
+}
+
+fn json_or_error(result: Result<Value, impl ToString>) -> Answer {
+    match result {
+        Ok(value) => Answer::ok(value.to_string()),
+        Err(error) => Answer::bad(error.to_string()),
+    }
+}
+
 /// The calls about files, keys, tokens and permissions.
 async fn settings(name: &str, form: &HashMap<String, String>, context: &CallContext<'_>) -> Option<Answer> {
     Some(match name {
         "put_file" | "remove_file" if !may_change_files(form, context) => Answer::denied(),
         "put_file" => with_json(form, files::put),
         "remove_file" => with_json(form, files::remove),
-        "get_corosync_conf" => match std::fs::read_to_string(COROSYNC_CONF) {
+        "get_corosync_conf" => match File::read(COROSYNC_CONF).and_then(File::into_editable_text) {
             Ok(text) => Answer::ok(text),
-            Err(_) => Answer::bad("Unable to read corosync.conf"),
+            Err(ReadError::Absent { .. }) => Answer::bad("Unable to read corosync.conf"),
+            Err(error) => {
+                Answer::bad(format!("Unable to read corosync.conf: {}", std::io::Error::from(error)))
+            }
         },
         "set_corosync_conf" => set_corosync_conf(form),
         "reload_corosync_conf" => reload_corosync_conf().await,
@@ -236,30 +291,22 @@ async fn settings(name: &str, form: &HashMap<String, String>, context: &CallCont
                 Answer::bad(format!("Incorrect format of request data: {error}"))
             };
             match data(form) {
-                Ok(data) => known_hosts::change(context.directory, &data)
-                    .map_or_else(|error| invalid(&error), |()| Answer::ok("")),
+                Ok(data) => match known_hosts::change(context.directory, &data) {
+                    Ok(()) => Answer::ok(""),
+                    Err(known_hosts::ChangeError::Request(error)) => invalid(&error),
+                    Err(error) => Answer::bad(error.to_string()),
+                },
                 Err(error) => invalid(&error),
             }
         }
-        "get_cluster_known_hosts" => {
-            // The tokens of other clusters on the list must not be disclosed.
-            Answer::ok(Value::Object(known_hosts::entries(context.directory, &members())).to_string())
-        }
         "get_sync_capabilities" => {
             Answer::ok(json!({"syncable_configs": ["known-hosts", "pcs_settings.conf"]}).to_string())
-        }
-        "get_configs" => {
-            let asked = form.get("cluster_name").map_or("", String::as_str);
-            Answer::ok(sync::get(context.directory, &cluster_name(), asked).to_string())
-        }
-        "set_configs" => {
-            Answer::ok(sync::set(context.directory, &cluster_name(), form.get("configs")).to_string())
         }
         "set_sync_options" => match sync::set_options(context.directory, form) {
             Ok(text) => Answer::ok(text),
             Err(error) => Answer::bad(error.to_string()),
         },
-        "get_permissions" => Answer::ok(permissions::get(context.directory).to_string()),
+        "get_permissions" => json_or_error(permissions::get(context.directory)),
         "set_permissions" => set_permissions(form, context).await,
         "set_certs" => {
             let text = |name: &str| form.get(name).map_or("", |text| text.trim());
@@ -318,34 +365,40 @@ async fn library_call(name: &str, form: &HashMap<String, String>, context: &Call
     }
 }
 
-async fn node_status(form: &HashMap<String, String>, context: &CallContext<'_>) -> Value {
+async fn node_status(
+    form: &HashMap<String, String>,
+    cluster: Option<&Cluster>,
+    context: &CallContext<'_>,
+) -> Value {
     let is_set = |name: &str| form.get(name).is_some_and(|value| value == "1");
     // Only pcs-web-ui asks for the operations. pcs does not, and need not wait for the other nodes.
-    let others = if is_set("operations") && !is_set("skip_auth_check") { members() } else { Vec::new() };
-    let name = cluster_name();
+    let checks_auth = is_set("operations") && !is_set("skip_auth_check");
+    let others = cluster.filter(|_| checks_auth).map(Cluster::members).unwrap_or_default();
+    let name = cluster.map_or("", Cluster::name);
     let (mut all, replies) = tokio::join!(
-        status::of_node(context.user, &name, is_set("operations")),
+        status::of_node(context.user, name, is_set("operations")),
         forward::check_auth(context.directory, &others, context.user, CHECK_AUTH_TIMEOUT)
     );
-    all["cluster_uuid"] = totem("cluster_uuid").into();
+    all["cluster_uuid"] = cluster.and_then(Cluster::uuid).into();
     all["node"]["warning_list"] = overview::not_authorized(&replies).into_iter().collect();
     all
 }
 
-async fn cluster_status(context: &CallContext<'_>) -> Option<Value> {
-    let name = cluster_name();
-    if name.is_empty() {
+async fn cluster_status(cluster: Option<&Cluster>, context: &CallContext<'_>) -> Option<Value> {
+    let Some(cluster) = cluster else {
         return Some(json!({"cluster_name": null, "error_list": [], "warning_list": [], "quorate": null,
             "status": "unknown", "node_list": [], "resource_list": []}));
-    }
-    overview::ask(context.directory, context.user, &name, &members()).await
+    };
+    overview::ask(context.directory, context.user, cluster.name(), &cluster.members()).await
 }
 
 async fn set_permissions(form: &HashMap<String, String>, context: &CallContext<'_>) -> Answer {
     let text = form.get("json_data").map_or("", String::as_str);
-    match forward::set_permissions(context.directory, context.user, text).await {
-        Ok(()) => Answer::ok("Permissions saved"),
-        Err(refusal @ permissions::Refusal::NeedsFull) => Answer { code: 403, text: refusal.to_string() },
+    match permissions::set(context.directory, context.user, text).await {
+        Ok(saved) => Answer::ok(format!("Permissions saved\n{saved}").trim_end()),
+        Err(refusal @ (permissions::Refusal::NeedsFull | permissions::Refusal::NeedsGrant)) => {
+            Answer { code: 403, text: refusal.to_string() }
+        }
         Err(refusal) => Answer::bad(refusal.to_string()),
     }
 }

@@ -69,9 +69,9 @@ async fn remote_call(
     let (code, ms) = (response.status().as_u16(), begun.elapsed().as_millis());
     let text = format!("{name} by '{}' from {}: {code} in {ms} ms", user.name, peer.address);
     // Clients poll every second, so only changes and refusals are logged.
-    if !matches!(Entrance::Remote(&name).privilege(), Some(Privilege::Connect | Privilege::View))
-        || code >= 400
-    {
+    let is_poll = name == "get_configs"
+        || matches!(Entrance::Remote(&name).privilege(), Some(Privilege::Connect | Privilege::View));
+    if !is_poll || code >= 400 {
         shared.log.info(&text);
     } else {
         shared.log.debug(&text);

@@ -10,16 +10,16 @@ use axum::routing::{get, post};
 use serde_json::{Value, json};
 use web::{Flash, Form};
 
+use crate::auth::access;
 use crate::auth::user::User;
-use crate::auth::{access, permissions};
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted, visitor};
 use crate::http::routes::Routes;
-use crate::node::local;
-use crate::peers::clusters::ListError;
-use crate::peers::clusters::{add_known, forget};
+use crate::peers::clusters::{self, ListError, add_known, forget};
+use crate::peers::convergence::Unstored;
 use crate::state::{App, AppState};
 use crate::ui::context::set_flash;
+use crate::ui::permits::on_one_line;
 use crate::worker::client;
 use crate::worker::client::{Call, End};
 
@@ -36,10 +36,10 @@ pub async fn list(State(shared): App, Extension(peer): Extension<Peer>, request:
         return StatusCode::UNAUTHORIZED.into_response();
     }
     // pcs-web-ui can reach the local cluster only through this list.
-    let own = Some(local::cluster_name()).filter(|name| !name.is_empty());
-    let listed = permissions::clusters(&shared.directory).into_iter().map(|(name, _)| name);
-    let listed: Vec<String> = listed.filter(|name| own.as_ref() != Some(name)).collect();
-    let all: Vec<Value> = own.into_iter().chain(listed).map(|name| json!({ "name": name })).collect();
+    let all: Vec<Value> = match clusters::all(&shared.directory) {
+        Ok(all) => all.into_iter().map(|(name, _)| json!({ "name": name })).collect(),
+        Err(error) => return (StatusCode::BAD_REQUEST, error.to_string()).into_response(),
+    };
     Json(json!({ "cluster_list": all })).into_response()
 }
 
@@ -68,7 +68,7 @@ async fn change<F>(
     act: impl FnOnce(Arc<AppState>, User, Form) -> F,
 ) -> Response
 where
-    F: Future<Output = (String, Result<(), ListError>)>,
+    F: Future<Output = (String, Result<Unstored, ListError>)>,
 {
     let Posted { user, headers, form } = match posted(&shared, &peer, request).await {
         Ok(posted) => posted,
@@ -77,16 +77,16 @@ where
     let is_page = form.has("back");
     let (what, done) = act(shared.clone(), user.clone(), form).await;
     let done = done.map_err(|error| error.to_string());
-    let result = done.as_ref().map_or_else(String::as_str, |()| "done");
+    let result = done.as_ref().map_or_else(String::as_str, |_| "done");
     shared.log.info(&format!("'{}' from {}: {what}: {result}", user.name, peer.address));
     shared.other_clusters.forget();
     match done {
         _ if is_page => {
-            let text = done.as_ref().err().cloned().unwrap_or_default();
+            let text = done.as_ref().map_or_else(String::clone, on_one_line);
             set_flash(&shared, &headers, Flash { is_good: done.is_ok(), command: what, text, next: None });
             Redirect::to(&web::View::Clusters.address()).into_response()
         }
-        Ok(()) => StatusCode::OK.into_response(),
+        Ok(unstored) => unstored.to_string().into_response(),
         Err(text) => (StatusCode::BAD_REQUEST, text).into_response(),
     }
 }
@@ -96,7 +96,7 @@ async fn add_cluster(
     user: &User,
     node: &str,
     password: &str,
-) -> Result<(), ListError> {
+) -> Result<Unstored, ListError> {
     if node.is_empty() {
         return Err(ListError::NoNode);
     }

@@ -141,7 +141,8 @@ fn shown(cib: Document, facts: Facts) -> Observed {
 
 fn stopped(facts: Option<Facts>, reason: String, is_hidden: bool) -> Observed {
     match facts {
-        Some(Facts { cluster_name, nodes, here, .. }) => {
+        Some(Facts { cluster_name, nodes, here, conf_error, .. }) => {
+            let reason = conf_error.filter(|_| reason.is_empty()).unwrap_or(reason);
             Observed::new(ClusterState::Stopped(Stopped { cluster_name, nodes, reason, is_hidden }), here)
         }
         None => Observed::new(ClusterState::New, live::host_name()),

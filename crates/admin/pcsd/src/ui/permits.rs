@@ -12,7 +12,6 @@ use crate::auth::permissions::Refusal;
 use crate::auth::user::User;
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted};
-use crate::peers::forward;
 use crate::state::{App, AppState};
 use crate::ui::context::{set_flash, shown, viewer};
 
@@ -62,13 +61,15 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     let stage = if form.text("seen") != mark(&viewer) {
         DraftStage::Overtaken
     } else if form.text("step") == "go" && form.text("looked") == permit.mark() {
-        let done = forward::set_permissions(&shared.directory, &user, &updated_list(&viewer, &permit)).await;
-        let result = done.as_ref().map_or_else(Refusal::to_string, |()| "done".into());
+        let done = permissions::set(&shared.directory, &user, &updated_list(&viewer, &permit)).await;
+        let result =
+            done.as_ref().map_or_else(Refusal::to_string, |saved| format!("done {saved}").trim_end().into());
         let text = permit.mark();
         shared.log.info(&format!("'{}' from {}: permissions of {text}: {result}", user.name, peer.address));
         match done {
-            Ok(()) => {
-                set_flash(&shared, &headers, Flash { is_good: true, command: text, ..Flash::default() });
+            Ok(saved) => {
+                let flash = Flash { is_good: true, command: text, text: on_one_line(&saved), next: None };
+                set_flash(&shared, &headers, flash);
                 // A user who can no longer see this list is redirected from there.
                 return Redirect::to(&View::Permissions.address()).into_response();
             }
@@ -80,6 +81,11 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     let draft = Draft { is_fixed: form.has("fixed"), seen: mark(&viewer), permit, stage };
     let sheet = Some(Sheet::Permit(&draft));
     Html(web::document(&shown.scene, &View::Permissions, &viewer, sheet, None)).into_response()
+}
+
+/// The page folds a text of several lines away, but warnings must be visible.
+pub fn on_one_line(warnings: &impl ToString) -> String {
+    warnings.to_string().lines().collect::<Vec<_>>().join(". ")
 }
 
 fn refresh(shared: &AppState, user: &User, viewer: &Viewer, permit: &Permit) -> DraftStage {

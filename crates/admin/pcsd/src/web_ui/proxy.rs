@@ -13,7 +13,7 @@ use privileges::Privilege;
 use serde_json::{Value, json};
 use web::Form;
 
-use crate::auth::access::{self, SUPERUSER};
+use crate::auth::access;
 use crate::auth::user::User;
 use crate::http::answer::Answer;
 use crate::http::connections::Peer;
@@ -58,8 +58,10 @@ async fn call(
         Ok(user) => user,
         Err(refusal) => return refusal,
     };
-    let Some(nodes) = clusters::nodes(&shared.directory, &cluster) else {
-        return (StatusCode::NOT_FOUND, "Unknown cluster").into_response();
+    let nodes = match clusters::nodes(&shared.directory, &cluster) {
+        Ok(Some(nodes)) => nodes,
+        Ok(None) => return (StatusCode::NOT_FOUND, "Unknown cluster").into_response(),
+        Err(error) => return (StatusCode::BAD_REQUEST, error.to_string()).into_response(),
     };
     let method = request.method().clone();
     let kind =
@@ -115,8 +117,7 @@ impl Target<'_> {
             }
             "fix_auth_of_cluster" if is_change && !may(Privilege::AuthenticateHosts) => Answer::denied(),
             "fix_auth_of_cluster" if is_change => {
-                let superuser = User { name: SUPERUSER.into(), groups: vec!["haclient".into()] };
-                let answer = self.send_tokens(&superuser, &self.nodes).await;
+                let answer = self.send_tokens(&User::superuser(), &self.nodes).await;
                 match answer.code {
                     200 => Answer::ok("Authentication of nodes in cluster should be fixed."),
                     _ => Answer::bad("Authentication failed."),
@@ -200,7 +201,10 @@ impl Target<'_> {
 
     /// Sends the tokens of these nodes to the cluster.
     async fn send_tokens(&self, user: &User, names: &[String]) -> Answer {
-        self.first(user, &tokens_request(&self.shared.directory, names)).await
+        match tokens_request(&self.shared.directory, names) {
+            Ok(request) => self.first(user, &request).await,
+            Err(error) => Answer::bad(error.to_string()),
+        }
     }
 }
 

@@ -13,13 +13,11 @@ use serde_json::{Map, Value, json};
 use web::Form;
 
 use crate::auth::access::SUPERUSER;
-use crate::auth::permissions;
 use crate::auth::user::User;
 use crate::http::answer::Answer;
 use crate::http::connections::Peer;
 use crate::http::identity::{body, script_user};
 use crate::http::routes::Routes;
-use crate::node::local;
 use crate::peers::forward::{Reply, ask_node, check_auth};
 use crate::peers::{clusters, forward};
 use crate::state::{App, AppState};
@@ -113,10 +111,10 @@ async fn can_add(
     }
     let query = query.unwrap_or_default();
     let wanted = Form::parse(&query);
-    let own = Some(local::cluster_name()).filter(|name| !name.is_empty());
-    let own = own.and_then(|name| Some((clusters::nodes(&shared.directory, &name)?, name)));
-    let mut all = permissions::clusters(&shared.directory);
-    all.extend(own.map(|(nodes, name)| (name, nodes)));
+    let all = match clusters::all(&shared.directory) {
+        Ok(all) => all,
+        Err(error) => return (StatusCode::BAD_REQUEST, error.to_string()).into_response(),
+    };
     let mut errors = Vec::new();
     if all.iter().any(|(name, _)| name == wanted.text("cluster")) {
         errors.push(format!("The cluster name '{}' is already in use", wanted.text("cluster")));
@@ -146,7 +144,10 @@ async fn send_tokens(State(shared): App, Extension(peer): Extension<Peer>, reque
         Ok(user_form) => user_form,
         Err(refusal) => return refusal,
     };
-    let question = forward::tokens_request(&shared.directory, &list(&text, "node_names[]"));
+    let question = match forward::tokens_request(&shared.directory, &list(&text, "node_names[]")) {
+        Ok(question) => question,
+        Err(error) => return (StatusCode::BAD_REQUEST, error.to_string()).into_response(),
+    };
     let answer = ask_host(&shared, &user, Form::parse(&text).text("target_node"), &question, LIMIT).await;
     let word = if answer.code == 200 { "success" } else { "error" };
     word.into_response()
@@ -173,12 +174,8 @@ async fn remember(State(shared): App, Extension(peer): Extension<Peer>, request:
     };
     let form = Form::parse(&text);
     let (cluster, nodes) = (form.text("cluster_name").to_string(), list(&text, "nodes[]"));
-    // The local cluster needs no entry in the list.
-    if cluster == local::cluster_name() {
-        return StatusCode::OK.into_response();
-    }
     match clusters::remember(&shared.directory, cluster, nodes).await {
-        Ok(()) => StatusCode::OK.into_response(),
+        Ok(unstored) => unstored.to_string().into_response(),
         Err(error) => (StatusCode::BAD_REQUEST, error.to_string()).into_response(),
     }
 }

@@ -387,7 +387,7 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
         }
         C::DisableSbd => sbd::disable(env),
         C::AddVirtualIp(mut request) => {
-            if !request.nodes.is_empty() && !env.paths.corosync_conf.exists() {
+            if !request.nodes.is_empty() && !env.paths.has_cluster() {
                 request.nodes = admin::host::store_node_names(env, &request.nodes)?;
             }
             let plan = vip::plan(env, &request)?;
@@ -423,7 +423,9 @@ fn on_local_files(env: &mut Env<'_>, operation: LocalOperation) -> Result<Value,
     let paths = env.paths;
     match operation {
         L::GetSbdConfig => return Ok(sbd::local::config_text(paths)?.into()),
-        L::Survey(disk) => return Ok(json!(Survey::of_this_host(paths, disk.as_deref())).to_string().into()),
+        L::Survey(disk) => {
+            return Ok(json!(Survey::of_this_host(paths, disk.as_deref())?).to_string().into());
+        }
         L::VipSurvey(question) => {
             return Ok(question.answer(paths).into());
         }

@@ -98,14 +98,17 @@ impl DiskContent {
 
 impl Survey {
     /// Inspects this host, and the disk at this path.
-    pub fn of_this_host(paths: &Paths, disk: Option<&str>) -> Survey {
-        let settings = local::settings(paths);
+    ///
+    /// # Errors
+    /// When SBD's settings cannot be read.
+    pub fn of_this_host(paths: &Paths, disk: Option<&str>) -> Result<Survey, admin::Error> {
+        let settings = local::settings(paths)?;
         let configured = settings.watchdog.as_deref();
         let is_usable = |path: &&str| *path != NO_DEVICE && Path::new(path).exists();
         let watchdog = configured.into_iter().chain([config::WATCHDOG]).find(is_usable);
         let exists = |path: &&str| Path::new(path).exists();
-        let (is_enabled, state) = (local::is_enabled(), local::configured_state(paths).to_string());
-        Survey {
+        let (is_enabled, state) = (local::is_enabled(), local::configured_state(&settings).to_string());
+        Ok(Survey {
             platform: Platform::detect(),
             is_softdog: watchdog.is_some_and(is_softdog),
             watchdog: watchdog.map(str::to_string),
@@ -125,7 +128,7 @@ impl Survey {
             prepared_sbd: (!is_enabled).then(|| state.clone()),
             sbd: is_enabled.then_some(state),
             is_sbd_running: service::any(State::Active, &["sbd"]),
-        }
+        })
     }
 
     pub(super) fn sbd(&self) -> Option<SbdState> {

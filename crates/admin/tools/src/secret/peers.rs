@@ -42,8 +42,9 @@ impl Peers {
         let others = all.into_iter().filter(|node| Some(&node.name) != own.as_ref());
         let nodes = others.map(|node| (node.name, node.state == "member")).collect();
 
+        let conf = conf::find(&Paths::default()).map_err(|error| (error.to_string(), ExitCode::CONFIG))?;
         // Pacemaker's name is certain. A peer that passed for this node would have the local secrets deleted.
-        let mut login = Ssh::of_cluster(conf::read_lossy(&Paths::default()).as_ref());
+        let mut login = Ssh::of_cluster(conf.as_ref());
         login.local = own.unwrap_or_default();
         Ok(Peers { nodes, login })
     }

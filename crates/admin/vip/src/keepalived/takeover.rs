@@ -177,7 +177,7 @@ impl Takeover {
         translation: &Translation,
         nodes: &[String],
     ) -> Result<Takeover, Error> {
-        let hosts = plan::hosts(env, nodes, conf::read_lossy(env.paths).as_ref())?;
+        let hosts = plan::hosts(env, nodes, conf::find(env.paths)?.as_ref())?;
         let question = Question::InspectKeepalived(std::path::absolute(file).unwrap_or(file.into()));
         let found: Vec<(String, Inspection)> = survey::ask(env, &hosts, &question)?;
 

@@ -32,7 +32,7 @@ pub(crate) fn run_everywhere(
 
 pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let (script, named) = words.split_first().ok_or(Error::BadArguments)?;
-    let peers = Peers::over_ssh(shell);
+    let peers = Peers::over_ssh(shell)?;
     run_everywhere(&peers, &peers.named_or_all(named)?, |node| {
         peers.ssh.command(node, script, Prompts::Never)
     })
@@ -43,7 +43,7 @@ pub(super) fn copy(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let path = std::path::absolute(path)
         .and_then(|path| path.symlink_metadata().map(|_| path))
         .map_err(|error| Error::at(path, error))?;
-    let peers = Peers::over_ssh(shell);
+    let peers = Peers::over_ssh(shell)?;
     let nodes = peers.named_or_others(named)?;
     conclude(nodes.iter().map(|node| (node, send(&peers, node, &path))))
 }
@@ -110,7 +110,7 @@ pub(super) fn diff(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let position = words.iter().position(|word| word != "--checksum").ok_or(Error::BadArguments)?;
     let mut rest = words.to_vec();
     let path = std::path::absolute(rest.remove(position))?;
-    let peers = Peers::over_ssh(shell);
+    let peers = Peers::over_ssh(shell)?;
     let (nodes, as_checksums) = compared_nodes(&peers, &rest)?;
     shell.page(&compare_file(&peers, &path.to_string_lossy(), &nodes, as_checksums)?)
 }
@@ -121,7 +121,7 @@ pub(super) fn health(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         Some("sbd") => return crate::levels::sbd::check(shell),
         Some(other) => return Err(ClusterError::UnknownCheck(other.into()).into()),
     }
-    let peers = Peers::over_ssh(shell);
+    let peers = Peers::over_ssh(shell)?;
     let (nodes, _) = compared_nodes(&peers, &[])?;
     let checked = run_everywhere(&peers, &nodes, |node| peers.ssh.program(node, &["doctor", "--no-pcs"]));
     match compare_file(&peers, corosync_conf::PATH, &nodes, false) {

@@ -144,7 +144,7 @@ fn further_nodes<'o>(options: &'o Parsed, local: &str) -> Result<Vec<&'o str>, E
 
 /// The stage `ssh`.
 fn connect(shell: &Shell, options: &Parsed) -> Result<(), Error> {
-    let mut peers = Peers::over_ssh(shell);
+    let mut peers = Peers::over_ssh(shell)?;
     // The sample configuration of a distribution lists only a placeholder for this node.
     let mut nodes =
         if peers.members.len() > 1 { peers.members.clone() } else { vec![peers.ssh.local.clone()] };
@@ -240,7 +240,7 @@ fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<()
         Qdevice::await_vote(&peers)?;
     }
     match &sbd {
-        Some(sbd) => sbd.activate(shell, &Peers::over_ssh(shell), Changed::ALL, 0)?,
+        Some(sbd) => sbd.activate(shell, &Peers::over_ssh(shell)?, Changed::ALL, 0)?,
         None => warn(stages::NO_FENCING),
     }
     if let Some(ip) = virtual_ip {

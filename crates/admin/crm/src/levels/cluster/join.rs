@@ -166,7 +166,7 @@ pub(super) fn accept(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     shell
         .settings
         .set_for_session(keys::USES_AGENT, if options.has(SSH_AGENT.long) { "yes" } else { "no" })?;
-    let mut peers = Peers::over_ssh(shell);
+    let mut peers = Peers::over_ssh(shell)?;
     let local = peers.ssh.local.clone();
     shell.cib().map_err(|_| ClusterError::PeerNotRunning(local.clone()))?;
     let (user, name) = user_and_host(login)?;
@@ -181,7 +181,7 @@ pub(super) fn accept(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     info("Exchanging ssh keys between all nodes");
     peers.exchange_keys(&[peers.members.as_slice(), &[name.into()]].concat(), qnetd)?;
 
-    let current = sbd::enabled_settings(&Paths::default());
+    let current = sbd::enabled_settings(&Paths::default())?;
     let request = AddNode {
         node: NewNode { name: name.into(), addresses: addresses.to_vec() },
         watchdog: options

@@ -132,7 +132,7 @@ impl Qdevice {
 
     /// The stage `qdevice`.
     pub fn add_to_cluster(&self, shell: &mut Shell) -> Result<(), Error> {
-        let mut peers = Peers::over_ssh(shell);
+        let mut peers = Peers::over_ssh(shell)?;
         let members = peers.named_or_all(&[])?;
         sbd::require_timeout_for_qdevice()?;
         self.prepare(&mut peers, &members)?;

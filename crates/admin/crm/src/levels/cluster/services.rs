@@ -7,7 +7,7 @@ use admin::cluster::conf::{self, ConfReport};
 use admin::cluster::{self, Component, Target};
 use admin::quorum_state::QuorumState;
 use admin::service::{Query, State};
-use admin::{Env, ForceFlag, Paths, Wait};
+use admin::{Env, ForceFlag, Wait};
 use cib_model::resource::{Kind, Resource};
 use pacemaker_client::{Cib, Controller, Place};
 use status::Whereabouts;
@@ -17,7 +17,7 @@ use super::ClusterError;
 use crate::Error;
 use crate::flags::{Flag, Parsed, Position};
 use crate::output::{ask, info, say, warn};
-use crate::peers::{PeerError, Peers};
+use crate::peers::{PeerError, Peers, local_conf};
 use crate::shell::{CLIENT, Shell, unpack};
 
 /// How long a node may take to join after its services have started, in seconds.
@@ -53,7 +53,7 @@ impl Selection {
         };
         let (peers, nodes, target) = match (options.has("all"), options.words.as_slice()) {
             (false, []) => {
-                let peers = Peers::over_ssh(shell);
+                let peers = Peers::over_ssh(shell)?;
                 let nodes = vec![peers.ssh.local.clone()];
                 (peers, nodes, Target::Local)
             }
@@ -266,7 +266,7 @@ pub(super) fn rename(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 
 pub(super) fn status(shell: &mut Shell, _: &[String]) -> Result<(), Error> {
     const SERVICES: [&str; 2] = ["corosync", "pacemaker"];
-    let conf = conf::read_lossy(&Paths::default()).ok_or(PeerError::NoCluster)?;
+    let conf = local_conf()?.ok_or(PeerError::NoCluster)?;
     say(&format!("Name: {}\n\nServices:", conf.cluster_name().unwrap_or_default()));
     let (active, enabled) = (Query::start(State::Active, &SERVICES), Query::start(State::Enabled, &SERVICES));
     for ((service, is_active), is_enabled) in SERVICES.iter().zip(active.finish()).zip(enabled.finish()) {

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use admin::Paths;
-use admin::cluster::{NewNode, Plan, Setup, Target, conf};
+use admin::cluster::{NewNode, Plan, Setup, Target};
 use admin::service::{self, State};
 
 use super::dialogue::Dialogue;
@@ -16,7 +16,7 @@ use crate::flags::Parsed;
 use crate::levels::sbd::request::requested;
 use crate::levels::sbd::setup::{Changed, Sbd};
 use crate::output::{info, warn};
-use crate::peers::Peers;
+use crate::peers::{Peers, local_conf};
 use crate::shell::Shell;
 
 pub(super) const NO_FENCING: &str = "fencing is disabled (stonith-enabled=false); configure a fence device before you store data in this cluster";
@@ -66,7 +66,7 @@ pub(super) fn load_defaults(shell: &Shell) -> Result<(), Error> {
 
 /// Whether this node is alone in a cluster that has never run.
 pub(super) fn is_unstarted(shell: &Shell) -> bool {
-    Peers::over_ssh(shell).members.len() == 1
+    Peers::over_ssh(shell).is_ok_and(|peers| peers.members.len() == 1)
         && !Paths::default().cib_dir.join("cib.xml").exists()
         && shell.cib().is_err()
 }
@@ -82,7 +82,7 @@ pub(super) fn corosync(shell: &Shell, options: &Parsed, dialogue: &Dialogue) -> 
 /// The stage `sbd` before the stage `cluster`, which then makes the cluster use it.
 pub(super) fn sbd(shell: &Shell, options: &Parsed, dialogue: &Dialogue) -> Result<(), Error> {
     let request = requested(options, dialogue, false)?.ok_or(ClusterError::MissingOption("sbd-device"))?;
-    request.install(&Peers::over_ssh(shell), Changed::ALL)
+    request.install(&Peers::over_ssh(shell)?, Changed::ALL)
 }
 
 /// The stage `cluster`. A cluster that has run before keeps its configuration, and above all its fencing.
@@ -90,8 +90,8 @@ pub(super) fn cluster(shell: &mut Shell, options: &Parsed) -> Result<(), Error> 
     if service::any(State::Active, &["corosync", "pacemaker"]) {
         return Err(ClusterError::AlreadyRunning.into());
     }
-    let mut conf = conf::read_lossy(&Paths::default()).ok_or(ClusterError::NoConfiguration)?;
-    let (peers, is_new) = (Peers::over_ssh(shell), is_unstarted(shell));
+    let mut conf = local_conf()?.ok_or(ClusterError::NoConfiguration)?;
+    let (peers, is_new) = (Peers::over_ssh(shell)?, is_unstarted(shell));
     if let Some(name) = options.value("name")?.filter(|name| conf.cluster_name() != Some(name)) {
         if !is_new {
             return Err(ClusterError::OtherName(conf.cluster_name().unwrap_or_default().into()).into());

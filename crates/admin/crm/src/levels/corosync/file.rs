@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use corosync_conf::Section;
+use corosync_conf::{File, Section};
 
 use super::CorosyncError;
 use crate::Error;
 use crate::completion::Request;
-use crate::output::{ask, error, info, say};
+use crate::output::{ask, error, info, say, warn};
 use crate::scratch::Scratch;
 use crate::shell::Shell;
 
@@ -18,7 +18,9 @@ fn path() -> PathBuf {
 }
 
 pub(super) fn text() -> Result<String, Error> {
-    admin::files::read_text(path()).map_err(|error| Error::at(path().display(), error))
+    File::read(path())
+        .and_then(File::into_editable_text)
+        .map_err(|error| Error::at(path().display(), std::io::Error::from(error)))
 }
 
 pub(super) fn read() -> Result<Section, Error> {
@@ -49,6 +51,9 @@ pub(super) fn validate(shell: &Shell, text: &str) -> Result<(), Error> {
 
 pub(super) fn write(shell: &Shell, text: &str) -> Result<(), Error> {
     validate(shell, text)?;
+    if text.contains(char::REPLACEMENT_CHARACTER) && File::read(path()).is_ok_and(|old| !old.is_utf8()) {
+        warn("corosync.conf is now written as UTF-8; other characters in its comments have been replaced");
+    }
     admin::files::rewrite(&path(), text.as_bytes()).map_err(|error| Error::at(path().display(), error))
 }
 

@@ -4,7 +4,6 @@ mod file;
 mod in_place;
 mod link;
 
-use admin::Paths;
 use admin::cluster::conf;
 use admin::remote::ssh::Prompts;
 use admin::remote::{self, Body};
@@ -15,7 +14,7 @@ use crate::command::Skill::Administrator;
 use crate::command::{Command, Level};
 use crate::completion::{choice, nodes, nothing};
 use crate::output::{info, say};
-use crate::peers::{PeerError, Peers};
+use crate::peers::{PeerError, Peers, local_conf};
 use crate::shell::Shell;
 
 #[derive(Debug, thiserror::Error)]
@@ -94,7 +93,7 @@ fn status(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
                 .quorum_device()
                 .and_then(|device| device.value_in("net", "host"))
                 .ok_or(CorosyncError::NoQuorumDevice)?;
-            let peers = Peers::over_ssh(shell);
+            let peers = Peers::over_ssh(shell)?;
             let script = format!(
                 "corosync-qnetd-tool -lv -c {}",
                 base::shell::quote(conf.cluster_name().unwrap_or_default())
@@ -146,7 +145,7 @@ fn pull(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 }
 
 fn log(shell: &mut Shell, _: &[String]) -> Result<(), Error> {
-    let conf = conf::read_lossy(&Paths::default()).ok_or(PeerError::NoCluster)?;
+    let conf = local_conf()?.ok_or(PeerError::NoCluster)?;
     let path =
         conf.value_in("logging", "logfile").ok_or_else(|| CorosyncError::NotSet("logging.logfile".into()))?;
     shell

@@ -135,7 +135,7 @@ fn without_force(words: &[String]) -> (Vec<&str>, bool) {
 }
 
 fn status(shell: &mut Shell, _: &[String]) -> Result<(), Error> {
-    let sbd = enabled_settings(&Paths::default()).ok_or(SbdError::NotConfigured)?;
+    let sbd = enabled_settings(&Paths::default())?.ok_or(SbdError::NotConfigured)?;
     let peers = Peers::of_cluster(shell)?;
     say(&format!(
         "# Type of SBD:\n{} SBD configured",
@@ -170,8 +170,8 @@ fn show(shell: &Shell, part: Option<&str>) -> Result<(), Error> {
     if !["disk_metadata", "sysconfig", "property"].into_iter().any(wants) {
         return Err(Error::BadArguments);
     }
-    let sbd = enabled_settings(&Paths::default()).ok_or(SbdError::NotConfigured)?;
-    let peers = Peers::over_ssh(shell);
+    let sbd = enabled_settings(&Paths::default())?.ok_or(SbdError::NotConfigured)?;
+    let peers = Peers::over_ssh(shell)?;
     for device in sbd.disks.iter().filter(|_| wants("disk_metadata")) {
         say(&peers.run(|env| Ok(local::device_header(env, device)))?.unwrap_or_default());
     }
@@ -266,7 +266,7 @@ fn purge(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         return Err(Error::BadArguments);
     }
     shell.place.must_be_live("SBD belongs to the real cluster")?;
-    enabled_settings(&Paths::default()).ok_or(SbdError::NotConfigured)?;
+    enabled_settings(&Paths::default())?.ok_or(SbdError::NotConfigured)?;
     let (cib, mut peers) = (shell.load()?.1, Peers::of_cluster(shell)?);
     shell.with_force(is_forced, |shell| services::confirm_restart(shell, "removing SBD"))?;
     peers.force.flags.push(ForceFlag::Force);

@@ -1,7 +1,6 @@
 //! The options and questions of `crm cluster init` that concern SBD.
 
 use admin::Paths;
-use admin::sbd::local;
 
 use super::setup::{Sbd, check_devices, has_header};
 use crate::Error;
@@ -16,7 +15,7 @@ pub(crate) fn requested(
     gets_qdevice: bool,
 ) -> Result<Option<Sbd>, Error> {
     let mut devices: Vec<String> = options.list("sbd-device").into_iter().map(str::to_string).collect();
-    let configured = local::settings(&Paths::default()).disks;
+    let configured = super::setup::settings(&Paths::default())?.disks;
     let mut keeps_configured = false;
     match (devices.is_empty(), options.has("enable-sbd")) {
         (false, true) => return Err(FlagError::Conflict("sbd-device", "enable-sbd").into()),

@@ -86,7 +86,7 @@ pub(crate) fn check_devices(devices: &[String]) -> Result<(), Error> {
 /// The path of the watchdog that is given by its path or its driver, or else of the one in this node's settings, or the first.
 pub(super) fn find_watchdog(wanted: Option<&str>) -> Result<String, Error> {
     let all = local::watchdogs().map_err(|error| SbdError::NoProgram(error.to_string()))?;
-    let configured = local::settings(&Paths::default()).watchdog.filter(|path| all.contains_key(path));
+    let configured = settings(&Paths::default())?.watchdog.filter(|path| all.contains_key(path));
     let wanted = wanted.or(configured.as_deref());
     let mut matching = all.iter().filter(|(path, watchdog)| {
         wanted.is_none_or(|wanted| *path == wanted || watchdog.driver.as_deref() == Some(wanted))
@@ -97,8 +97,9 @@ pub(super) fn find_watchdog(wanted: Option<&str>) -> Result<String, Error> {
         .ok_or_else(|| SbdError::NoWatchdog(wanted.map(str::to_string)).into())
 }
 
+/// An unreadable file stops a command before it changes anything, because [`Peers`] needs the file too.
 fn ring() -> RingSettings {
-    RingSettings::of(&conf::read_lossy(&Paths::default()).unwrap_or_default())
+    RingSettings::of(&conf::find(&Paths::default()).ok().flatten().unwrap_or_default())
 }
 
 /// Whether each of two nodes keeps quorum when they lose contact, so that both would fence.
@@ -116,8 +117,16 @@ fn configured_timeout_s(paths: &Paths) -> Result<u64, SbdError> {
 }
 
 /// This node's settings, if it has any and SBD is enabled.
-pub(crate) fn enabled_settings(paths: &Paths) -> Option<Settings> {
-    local::config_text(paths).ok().filter(|_| local::is_enabled()).map(|text| config::settings(&text))
+pub(crate) fn enabled_settings(paths: &Paths) -> Result<Option<Settings>, SbdError> {
+    if !local::is_enabled() {
+        return Ok(None);
+    }
+    let text = local::find_config(paths).map_err(|report| SbdError::BadSettings(report.to_string()))?;
+    Ok(text.map(|text| config::settings(&text)))
+}
+
+pub(super) fn settings(paths: &Paths) -> Result<Settings, SbdError> {
+    local::settings(paths).map_err(|report| SbdError::BadSettings(report.to_string()))
 }
 
 impl Sbd {
@@ -164,7 +173,7 @@ impl Sbd {
 
     /// This node's configuration, if SBD is enabled. With disks, the timeouts are those on the first one.
     pub fn current(paths: &Paths) -> Result<Option<Sbd>, SbdError> {
-        let Some(settings) = enabled_settings(paths) else { return Ok(None) };
+        let Some(settings) = enabled_settings(paths)? else { return Ok(None) };
         let mut sbd = Sbd {
             watchdog: settings.watchdog().into(),
             devices: settings.disks,
@@ -314,7 +323,7 @@ pub(crate) fn apply(shell: &mut Shell, request: &Sbd, changed: Changed) -> Resul
     shell.cib()?;
     let peers = Peers::of_cluster(shell)?;
     services::confirm_restart(shell, "changing SBD")?;
-    let was_enabled = enabled_settings(&Paths::default()).is_some();
+    let was_enabled = enabled_settings(&Paths::default())?.is_some();
     let old_wait_s = if changed.timeouts { 0 } else { super::property_s(&shell.load()?.1, WAIT) };
     let result = services::while_stopped(&peers, || request.install(&peers, changed));
     if result.is_err() && was_enabled {
@@ -325,7 +334,7 @@ pub(crate) fn apply(shell: &mut Shell, request: &Sbd, changed: Changed) -> Resul
 
 /// Refuses to replace an SBD that the cluster fences with. Debian enables the service on installation, so that alone says nothing.
 pub(crate) fn require_unused(shell: &Shell) -> Result<(), Error> {
-    if shell.force || enabled_settings(&Paths::default()).is_none() {
+    if shell.force || enabled_settings(&Paths::default())?.is_none() {
         return Ok(());
     }
     let cib = shell.load()?.1;
