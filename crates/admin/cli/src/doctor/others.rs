@@ -41,7 +41,10 @@ fn nodes(conf: &Section, here: &str) -> Vec<Node> {
 /// The findings for each of the other nodes. Their SBD settings are added to `sbd`.
 pub(super) fn look(silenced: &Silenced, sbd: &mut Vec<NodeSbd>, warnings: &mut Vec<String>) -> Vec<Check> {
     let unchecked = |cause: &dyn Display, path: &str| {
-        vec![failed(format!("the other nodes cannot be checked: {cause}"), format!("sudo ls -lL {path}"))]
+        let is_root = sys::namespace::effective_uid() == 0;
+        let remedy = if is_root { format!("ls -lL {path}") } else { "sudo relevo doctor".into() };
+        let check = failed(format!("the other nodes cannot be checked: {cause}"), remedy);
+        vec![check.silenceable(&Code::Pcsd.of("").for_all(), silenced)]
     };
     let ours = match File::find(CONFIGURATION) {
         Ok(Some(file)) => file,

@@ -83,17 +83,21 @@ impl From<convergence::Error> for Refusal {
 pub struct Saved {
     /// What the request copied from this node's outdated list, and was left out.
     outdated: Rights,
+    /// What another node had granted, and the request has replaced.
+    overwritten: Rights,
     unstored: Unstored,
 }
 
 impl fmt::Display for Saved {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.outdated.is_empty() {
-            let rights = Vec::from_iter(self.outdated.iter().map(String::as_str)).join(", ");
-            writeln!(
-                f,
-                "Warning: these permissions were withdrawn on another node, and stay withdrawn: {rights}"
-            )?;
+        for (rights, fate) in [
+            (&self.outdated, "were withdrawn on another node, and stay withdrawn"),
+            (&self.overwritten, "were granted on another node, and are not in the saved list"),
+        ] {
+            if !rights.is_empty() {
+                let list = Vec::from_iter(rights.iter().map(String::as_str)).join(", ");
+                writeln!(f, "Warning: these permissions {fate}: {list}")?;
+            }
         }
         self.unstored.fmt(f)
     }
@@ -175,7 +179,8 @@ pub async fn set(directory: &Path, user: &User, text: &str) -> Result<Saved, Ref
     new.withdraw(&outdated, None);
     check_full(directory, user, &old, &new)?;
 
-    Ok(Saved { outdated, unstored: round.change(&old, new).await? })
+    let overwritten = &(&old.rights() - &seen.rights()) - &new.rights();
+    Ok(Saved { outdated, overwritten, unstored: round.change(&old, new).await? })
 }
 
 /// The permissions that the user would lose through this change.
