@@ -260,7 +260,8 @@ async fn about_cluster(
             let asked = form.get("cluster_name").map_or("", String::as_str);
             json_or_error(sync::get(context.directory, ours, asked))
         }
-        _ => Answer::ok(sync::set(context.directory, ours, form).to_string()),
+        "set_configs" => Answer::ok(sync::set(context.directory, ours, form).to_string()),
+        _ => return None,
     })
 }
 
