@@ -71,8 +71,8 @@ pub struct Totem {
     last_wakeup: Instant,
     /// Membership packets handled at this instant were queued during a stall, and are ignored.
     stale_at: Option<Instant>,
-    /// When this process resumed after a stall that was longer than the token timeout.
-    woke_at: Option<Instant>,
+    /// When this process resumed after a stall that was longer than the token timeout, until it has met other nodes again.
+    pub(crate) woke_at: Option<Instant>,
 
     pub(crate) output: Output,
     pub(crate) stats: Stats,

@@ -119,6 +119,10 @@ impl Totem {
 
         self.stats.operational_entered += 1;
         self.backoff.note_ring(self.now);
+        if self.installed.members.len() > 1 {
+            // The stall is no explanation for the next loss of these members.
+            self.woke_at = None;
+        }
         self.interruption = self.now.since(self.silent_since);
         if is_unchanged {
             self.note_stall(self.interruption);

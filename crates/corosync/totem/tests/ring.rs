@@ -402,6 +402,24 @@ fn a_node_rejoins_immediately_after_a_long_stall_and_knows_why() {
     assert!(net.logs[&NodeId(3)].after_pause && !net.logs[&NodeId(1)].after_pause);
 }
 
+/// Pacemaker waits for nodes that have left because of a local stall, which would delay the failover.
+#[test]
+fn a_power_cut_just_after_a_local_stall_is_not_blamed_on_the_stall() {
+    let ids = [1, 2].map(NodeId);
+    let mut net = Net::new(&ids);
+    net.run(Duration::from_millis(1500));
+    net.asleep.insert(NodeId(2), Vec::new());
+    net.run(Duration::from_secs(4));
+    net.wake(NodeId(2));
+    net.run(Duration::from_secs(1));
+    net.assert_members(&ids);
+
+    net.nodes.remove(&NodeId(1));
+    net.run(Duration::from_secs(3));
+    net.assert_members(&[NodeId(2)]);
+    assert!(!net.logs[&NodeId(2)].after_pause);
+}
+
 /// Corosync 3.1.7 finds its token overdue when it resumes, and then waits only for the consensus timeout of 3.6 s.
 #[test]
 fn a_pause_does_not_restart_the_full_token_timeout() {
