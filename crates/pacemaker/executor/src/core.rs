@@ -86,6 +86,8 @@ struct Recurring {
     /// Last reported result, to report changes only.
     last: (i32, bool, FinishStatus),
     last_change_s: i64,
+    /// The cluster has lost the last result, so the next one is reported even if it is the same.
+    is_forgotten: bool,
 }
 
 #[derive(Debug, Default)]
@@ -231,7 +233,14 @@ impl Executor {
             (status, rc) => (rc, false, status),
         };
         let resource = self.resources.entry(operation.resource.clone()).or_default();
-        resource.recurring.push(Recurring { operation, call_id, due_ms: PAUSED, last, last_change_s });
+        resource.recurring.push(Recurring {
+            operation,
+            call_id,
+            due_ms: PAUSED,
+            last,
+            last_change_s,
+            is_forgotten: false,
+        });
     }
 
     /// Schedules the restored recurring operations.
@@ -412,6 +421,14 @@ impl Executor {
         self.advance(resource, now_ms, wall_s);
     }
 
+    /// The record of a resource's last failure was deleted. If a recurring operation still fails, it must say so again.
+    pub fn forget_failure(&mut self, resource: &str) {
+        let Some(entry) = self.resources.get_mut(resource) else { return };
+        for recurring in &mut entry.recurring {
+            recurring.is_forgotten = recurring.last.0 != recurring.operation.target_rc;
+        }
+    }
+
     /// Handles an agent's exit.
     pub fn finished(&mut self, now_ms: u64, wall_s: i64, call_id: i32, finish: Finish) {
         let Some(id) = self.calls.get(&call_id).cloned() else { return };
@@ -484,7 +501,8 @@ impl Executor {
             match resource.recurring.iter_mut().find(|known| known.call_id == report.call_id) {
                 Some(known) => {
                     known.due_ms = due_ms;
-                    if std::mem::replace(&mut known.last, result) == result {
+                    let is_forgotten = std::mem::take(&mut known.is_forgotten);
+                    if std::mem::replace(&mut known.last, result) == result && !is_forgotten {
                         return;
                     }
                     // All its results share one call id, so the scheduler orders them by timestamp alone.
@@ -497,6 +515,7 @@ impl Executor {
                     due_ms: now_ms.saturating_add(first_interval_ms(&report.operation)),
                     last: result,
                     last_change_s: wall_s,
+                    is_forgotten: false,
                 }),
             }
         }

@@ -61,6 +61,27 @@ fn one_at_a_time_and_recurring_results_only_when_they_change() {
     assert_eq!(drain(&mut executor), ["run monitor", "report monitor 7 false"]);
 }
 
+#[test]
+fn a_lasting_failure_is_reported_once_more_after_its_record_was_deleted() {
+    let mut executor = Executor::new();
+    let call = executor.execute(0, 0, op("monitor", 100));
+    executor.finished(0, 0, call, done(0));
+    drain(&mut executor);
+    let is_reported = |executor: &mut Executor, now_ms, rc| {
+        executor.handle_timeout(now_ms, 0);
+        executor.finished(now_ms, 0, call, done(rc));
+        drain(executor) != ["run monitor"]
+    };
+
+    executor.forget_failure("r");
+    assert!(!is_reported(&mut executor, 100, 0));
+    assert!(is_reported(&mut executor, 200, 7));
+
+    executor.forget_failure("r");
+    assert!(is_reported(&mut executor, 300, 7));
+    assert!(!is_reported(&mut executor, 400, 7));
+}
+
 /// `ocf:pacemaker:ping` takes seconds, and meanwhile changes a node attribute, which triggers a new transition.
 #[test]
 fn a_repeated_monitor_continues_and_answers_the_newest_request() {

@@ -92,6 +92,8 @@ fn forget_failure(shared: &mut Shared, node: &str, resource: &str) {
     if node == shared.identity.name {
         if shared.local.history.entry(resource, &key).is_some() {
             history::remove_entry(shared, None, resource, &key);
+            // A new failure may have replaced the expired one while the request was on its way.
+            shared.executor.forget_failure(resource);
         }
     } else if shared.remotes.is_connected(node) || shared.controller.is_dc() && shared.is_remote_node(node) {
         // The DC acts for a remote node that is connected nowhere.
