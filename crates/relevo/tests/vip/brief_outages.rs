@@ -3,8 +3,8 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use super::{NEW_CLUSTER, await_on, calls, has, web_hosts};
-use crate::common::Cluster;
+use super::{NEW_CLUSTER, PATIENT, UPLINK, await_on, calls, has, on_both, web_hosts};
+use crate::common::{Cluster, cluster_over};
 
 const IP: &str = "172.31.0.100";
 /// Twice the timeout of release 0.4.0. It leaves a busy machine time to end the fault.
@@ -50,6 +50,33 @@ fn a_brief_outage_of_the_holder_moves_nothing() {
     c.lab.thaw("nodo1").unwrap();
     sleep(AFTERMATH);
     assert_eq!(calls(&c, "vip"), before, "after a pause");
+}
+
+#[test]
+fn a_recreated_interface_gets_its_address_back_without_a_failure() {
+    const PUBLIC: &str = "10.1.0.100";
+    let Some(c) = cluster_over("vip-recreated", 2, PATIENT) else { return };
+    on_both(&c, UPLINK);
+    c.ok("nodo1", &format!("relevo vip add {PUBLIC} --notify-backup 'touch /run/demoted' --yes"));
+    // A monitor then falls into each gap.
+    c.ok("nodo1", "pcs resource update vip op monitor interval=1s && relevo vip move vip nodo1");
+    await_on(&c, PUBLIC, "nodo1");
+    let before = calls(&c, "vip");
+    sleep(AFTERMATH);
+    c.ok("nodo1", "rm -f /run/demoted");
+
+    for (fault, repair) in
+        [("ip link del eth1", UPLINK), ("ip addr flush dev eth1", "ip addr add 10.1.0.1/24 dev eth1")]
+    {
+        c.ok("nodo1", &format!("{fault} && sleep 1.6 && {repair}"));
+        await_on(&c, PUBLIC, "nodo1");
+        assert_eq!(calls(&c, "vip"), before, "{fault}");
+    }
+    c.ok("nodo1", "test ! -e /run/demoted");
+    assert!(!c.ok("nodo2", "cibadmin -Q -o status").contains("vip_last_failure"));
+
+    c.ok("nodo1", "ip link del eth1");
+    await_on(&c, PUBLIC, "nodo2");
 }
 
 /// The holder's next announcement falls due while it is frozen, because they are at most 10 s apart.

@@ -91,9 +91,9 @@ fn run(seed: u64) {
         let (fault, documented_ms) = dice.pick(&[
             ("touch /run/sick", 2_000),
             ("kill -9 $(cat /run/nginx.pid)", 2_000),
-            ("ip link set eth1 down", 500),
-            ("ip addr flush dev eth1", 500),
-            ("ip link del eth1", 500),
+            ("ip link set eth1 down", 2_500),
+            ("ip addr flush dev eth1", 2_500),
+            ("ip link del eth1", 2_500),
             ("pcs node standby --wait", 0),
         ]);
         let victim = holder(&c);

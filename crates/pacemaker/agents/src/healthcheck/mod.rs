@@ -128,6 +128,16 @@ pub(crate) fn is_partly_working(ip: std::net::IpAddr) -> bool {
     checks.any(|check| check.works_without(ip, &state))
 }
 
+/// Whether the link check of this address sees a fault of its interfaces, or has just seen one.
+pub(crate) fn has_recent_link_fault(ip: std::net::IpAddr) -> bool {
+    let Ok(state) = network::Interfaces::read() else { return false };
+    Duty::Link.all().iter().any(|(id, parameters)| {
+        let Ok(Some(check)) = Network::read(parameters) else { return false };
+        check.announced.contains(&ip)
+            && (check.verify(&state).is_err() || network_watcher::has_seen_fault(id))
+    })
+}
+
 pub(crate) fn is_known_to_run(id: &str) -> bool {
     network_watcher::is_doing(Duty::Link, id) || Process::of(id).is_working()
 }

@@ -27,7 +27,8 @@ use place::{Place, Unplaced};
 pub use place::{choose, contains};
 use sys::rtnl::{Address, AddressOptions, Link, Rtnl};
 
-use crate::healthcheck::is_partly_working;
+use crate::healthcheck::{has_recent_link_fault, is_partly_working};
+use crate::log;
 use crate::{Agent, Outcome, Parameters};
 
 pub const AGENT: Agent = Agent {
@@ -173,25 +174,48 @@ pub fn run(action: &Task, parameters: &Parameters) -> Outcome {
     };
     let outcome = result.unwrap_or_else(|outcome| outcome);
 
-    let should_run = *action == Task::Start || *action == Task::Monitor && !parameters.is_probe();
-    if should_run && outcome.exit != OcfExit::OK && is_left_to_link_check(&mut kernel, &config) {
-        return Outcome::of(OcfExit::OK);
+    if outcome.exit == OcfExit::OK || !config.is_watched {
+        return outcome;
     }
-    outcome
+
+    let is_tolerated = match action {
+        Task::Start => is_left_to_link_check(&mut kernel, &config),
+        Task::Monitor if !parameters.is_probe() => outlasts_link_fault(&mut kernel, &config, parameters),
+        _ => false,
+    };
+    if is_tolerated { Outcome::of(OcfExit::OK) } else { outcome }
+}
+
+fn has_place(kernel: &mut Rtnl, config: &Config) -> bool {
+    place::find(kernel, config).is_ok_and(|place| config.ip.is_ipv4() || has_ipv6(&place.link))
 }
 
 /// Whether the node has no place for one of several addresses of `relevo vip`. The link check reports that, and moves them
 /// if another node is better. A failure of this resource would stop the others, or move them at each retry.
-///
-/// Once the place is back, the monitor fails, and the cluster adds the address.
 fn is_left_to_link_check(kernel: &mut Rtnl, config: &Config) -> bool {
-    if !config.is_watched {
+    !has_place(kernel, config) && is_partly_working(config.ip)
+}
+
+/// Handles a missing address of `relevo vip`, and returns whether it still counts as started.
+///
+/// An interface loses its addresses when it is recreated or reconfigured. The link check decides whether that lasts long
+/// enough for a move; a failed monitor would bypass its hold time. Once the place is back, the address is added again.
+fn outlasts_link_fault(kernel: &mut Rtnl, config: &Config, parameters: &Parameters) -> bool {
+    if !has_recent_link_fault(config.ip) {
         return false;
     }
 
-    let has_place =
-        place::find(kernel, config).is_ok_and(|place| config.ip.is_ipv4() || has_ipv6(&place.link));
-    !has_place && is_partly_working(config.ip)
+    let is_usable = has_place(kernel, config) && place::find(kernel, config).is_ok_and(|it| it.link.is_up());
+    if !is_usable {
+        return true;
+    }
+
+    // A monitor must not wait for duplicate address detection.
+    if !is_instant(&Task::Start, parameters) || start(kernel, config).is_err() {
+        return false;
+    }
+    log::notice(parameters.id(), &format!("added {} again after a fault of its interface", config.ip));
+    true
 }
 
 fn has_ipv6(link: &Link) -> bool {

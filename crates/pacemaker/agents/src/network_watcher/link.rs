@@ -94,8 +94,12 @@ impl LinkCheck {
         now: Instant,
     ) -> Option<Instant> {
         let service = cluster.service_of(&self.tracker.config.id);
-        let faults =
-            self.fault(interfaces).into_iter().chain(service.and_then(|service| gains.fault(service)));
+        let interface_fault = self.fault(interfaces);
+        if interface_fault.is_some() {
+            super::note_fault(&self.tracker.config.id);
+        }
+
+        let faults = interface_fault.into_iter().chain(service.and_then(|service| gains.fault(service)));
         let worst = faults.max_by_key(|fault| (fault.impairment.is_none(), fault.impairment));
         let impairment = worst.as_ref().and_then(|fault| fault.impairment);
 

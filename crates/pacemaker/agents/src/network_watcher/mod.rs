@@ -32,6 +32,8 @@ pub(crate) const ACTION: &str = "watch-network";
 /// It names the watcher's own files, and cannot be the id of a resource.
 const NAME: &str = "@network";
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// The next monitor of an address runs within this time after a fault.
+const RECENT_FAULT_MS: u64 = 15_000;
 
 fn socket_path() -> PathBuf {
     duty::path(NAME, "socket")
@@ -61,6 +63,22 @@ pub(crate) fn report_contested(addresses: &[IpAddr]) {
         let _ = std::fs::write(contested_path(*ip), "");
     }
     wake();
+}
+
+fn fault_path(check: &str) -> PathBuf {
+    duty::path(check, "fault")
+}
+
+/// Records that a link check sees a fault of its interfaces now.
+fn note_fault(check: &str) {
+    // Without the record, an address that the fault has removed is recovered as a failed resource.
+    let _ = sys::file::replace(&fault_path(check), sys::clock::monotonic_ms().to_string().as_bytes(), 0o600);
+}
+
+/// Whether a link check has seen a fault of its interfaces within [`RECENT_FAULT_MS`].
+pub(crate) fn has_seen_fault(check: &str) -> bool {
+    let Ok(text) = std::fs::read_to_string(fault_path(check)) else { return false };
+    text.parse().is_ok_and(|seen_ms| sys::clock::monotonic_ms().saturating_sub(seen_ms) < RECENT_FAULT_MS)
 }
 
 /// Like [`wake`], and waits for the answer. A slow watcher fails no action, because it acts on its duties later.

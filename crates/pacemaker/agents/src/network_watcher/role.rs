@@ -103,6 +103,12 @@ impl RoleKeeper {
             return None;
         }
 
+        // The addresses return with their interface, unless the hold time passes first.
+        let is_holding = link.is_some_and(|link| link.tracker.verdict.level == Some(Level::Uncertain));
+        if self.role == Some(Role::Master) && is_holding && !is_elsewhere {
+            return None;
+        }
+
         let is_confirmed = cluster.is_current && !is_assigned;
         match service.map(|service| service.required) {
             Some(Level::Failed) => Some((Role::Fault, is_confirmed)),
