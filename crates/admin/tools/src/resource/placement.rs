@@ -3,6 +3,7 @@
 use admin::client_store::ClientFailure;
 use admin::resource::{self, Clear, Expiry, Move, MoveReport, Rules};
 use base::ExitCode;
+use cib_model::resource::{Kind, Resource};
 use pacemaker_client::placement;
 use scheduler::ClusterState;
 
@@ -32,10 +33,20 @@ pub(super) fn place(parsed: &Parsed, id: &str, is_ban: bool) -> Result<(), ExitC
     let (mut store, before) = open()?;
     refuse_instance(&before, id)?;
     find(&before, id)?;
+
+    // A constraint on a role that the resource never has would move nothing.
+    let may_be_promoted = Resource::find(&before, id)
+        .map(Resource::outermost)
+        .is_some_and(|top| top.is_promotable() || top.is(Kind::Bundle));
+    let ignores_role = !is_ban && is_promoted(parsed) && !may_be_promoted;
+    if ignores_role {
+        err(&format!("crm_resource: --promoted has no effect, because {id} is not promotable"));
+    }
+
     let request = Move {
         id: id.into(),
         node: named_node(&session::cluster(&before), parsed)?,
-        promoted_only: is_promoted(parsed),
+        promoted_only: is_promoted(parsed) && !ignores_role,
         until: expiry(parsed)?,
         is_forced: parsed.has("force"),
         rules: Rules::CrmResource,
