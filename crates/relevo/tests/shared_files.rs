@@ -183,7 +183,16 @@ fn a_new_node_does_not_spread_the_permissions_of_its_former_cluster() {
     permit(&c, "nodo3", &["ana"]);
 
     c.ok("nodo1", &format!("pcs host auth nodo3.example.com addr=172.31.0.13 -u hacluster -p {PASSWORD}"));
+    let auth = |name: &str| format!("pcs host auth {name} addr=127.0.0.1 -u hacluster -p {PASSWORD}");
+    c.ok("nodo1", &auth("far"));
+    // Its own known hosts get the higher version.
+    for count in 0..8 {
+        c.ok("nodo3", &auth(&format!("former{count}")));
+    }
+
     c.ok("nodo1", "pcs cluster node add nodo3.example.com addr=172.31.0.13 --force");
+    c.until("the known hosts converge", |c| knows(c, "nodo1", "former0"));
+    assert!(knows(&c, "nodo1", "far"));
     for node in ["nodo1", "nodo2", "nodo3"] {
         c.ok(node, "test ! -e /var/lib/pcsd/pcs_settings.conf");
     }

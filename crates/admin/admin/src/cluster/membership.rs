@@ -195,9 +195,6 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
     let booth_files = booth::sync::all_files(env, &mut issues);
     env.settle(issues)?;
     let files = shared_files(env.paths)?;
-    // Offline members are included, so that the new node can reach them when they return.
-    let with_token: Vec<Host> =
-        members.iter().chain(&new_hosts).filter(|host| !host.token.is_empty()).cloned().collect();
     let members = remote::online(env, &members, Skip::Absent)?;
     let before = conf.clone();
     insert(&mut conf, &new);
@@ -209,7 +206,9 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
     // A CIB left from another cluster would replace this cluster's if its version is higher.
     destroy::wipe(env, &new_hosts)?;
     dry_run::expect(Event::Added(new.name.clone()));
-    setup::send_tokens(env, &new_hosts, &with_token)?;
+    // The new node's copy may have the higher version and replace all others, so it gets the tokens of all hosts.
+    let all_known: Vec<Host> = host::known(env.paths)?.hosts.into_values().collect();
+    setup::send_tokens(env, &new_hosts, &all_known)?;
     if let Some(server) = &qnetd {
         qdevice::client::set_up_certificates(env, server, &conf, &new_hosts, Remedy::NodeNotAdded)?;
     }
