@@ -1,7 +1,7 @@
 //! The files that all nodes of a cluster share, and the choice between their copies.
 //!
 //! As with upstream's pcsd, the copy with the highest `data_version` wins. That alone would let a node that has missed a
-//! change undo it, by counting its own copy up. So a node remembers the rights that it has withdrawn until all others have
+//! change undo it, by counting its own copy up. So each node remembers the rights that its copy has lost until all others have
 //! stored that change, and removes them from any copy that it adopts. Upstream's pcsd does not, so a node also remembers the
 //! rights that its own change has merely carried over, and drops those that another node has withdrawn meanwhile.
 
@@ -99,6 +99,20 @@ impl<F: SharedFile> Replica<F> {
             .map_err(|source| Error::Unwritable { path, source })
     }
 
+    /// Stores another node's change in place of `own`, and records its withdrawals, because that node may fail before the
+    /// change has reached all others.
+    ///
+    /// # Errors
+    /// When the file or the record cannot be written.
+    pub fn adopt(&self, directory: &Path, own: Option<&Replica<F>>) -> Result<(), Error> {
+        let before = own.map(|own| own.content.rights()).unwrap_or_default();
+        let lost = &before - &self.content.rights();
+        if !lost.is_empty() {
+            Withdrawals::update::<F>(directory, |record| record.add_adopted(lost))?;
+        }
+        self.store(directory)
+    }
+
     /// Whether both have the same version and content. The layout of their texts may differ.
     pub fn agrees_with(&self, other: &Replica<F>) -> bool {
         self.content.version() == other.content.version() && self.content.has_same_content(&other.content)
@@ -116,7 +130,8 @@ pub fn load<F: SharedFile>(directory: &Path) -> Result<F, Error> {
 fn read_if_present(path: &Path) -> Result<Option<Vec<u8>>, Error> {
     match std::fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        // A dangling link is not absent.
+        Err(error) if error.kind() == ErrorKind::NotFound && !path.is_symlink() => Ok(None),
         Err(source) => Err(Error::Unreadable { path: path.into(), source }),
     }
 }
@@ -209,6 +224,13 @@ impl Withdrawals {
         self.inherited.retain(|right| after.contains(right));
         self.forget(&after);
         self.rights.extend(&before - &after);
+        self.stored_on.clear();
+    }
+
+    /// Records the withdrawals of another node's change.
+    fn add_adopted(&mut self, lost: Rights) {
+        self.inherited.retain(|right| !lost.contains(right));
+        self.rights.extend(lost);
         self.stored_on.clear();
     }
 

@@ -9,9 +9,12 @@ use pcsd_client::known_hosts::KnownHosts;
 use pcsd_client::settings::Settings;
 use pcsd_client::shared::{self, Replica, Rights, SharedFile, Withdrawals};
 use serde_json::{Map, Value, json};
+use tokio::sync::Notify;
 
 /// Relevo's own field of `set_configs`: a JSON list of the rights that the change has granted.
 pub const GRANTED_FIELD: &str = "relevo_granted";
+/// Starts an exchange when another node has sent a change, so that the record of its withdrawals ends as soon as it can.
+pub static RECEIVED: Notify = Notify::const_new();
 /// Largest text accepted, in bytes.
 const MAX_TEXT_BYTES: usize = 4 << 20;
 
@@ -88,7 +91,8 @@ fn take<F: SharedFile>(
     let Some(new) = shared::newest(own.as_ref(), others, &withdrawn) else {
         return Ok("error");
     };
-    new.store(directory)?;
+    new.adopt(directory, own.as_ref())?;
+    RECEIVED.notify_one();
     Ok(if new.agrees_with(&offered) { "accepted" } else { "rejected" })
 }
 
@@ -196,6 +200,20 @@ mod tests {
 
         assert_eq!(send(5, &Rights::new()), ("rejected".into(), Rights::new()));
         assert_eq!(send(7, &rights), ("accepted".into(), rights.clone()));
+    }
+
+    /// The node that has made the withdrawal may be down when the stale copy arrives.
+    #[test]
+    fn a_withdrawal_of_another_node_is_remembered_too() {
+        let scratch = tempfile::tempdir().unwrap();
+        let directory = scratch.path();
+        let nobody = Settings { permissions: Vec::new(), ..Settings::default() };
+
+        for (data_version, content) in [(1, Settings::default()), (2, nobody), (3, Settings::default())] {
+            let text = Settings { data_version, ..content }.encode();
+            set(directory, None, &form(json!({"configs": {Settings::NAME: {"text": text}}}).to_string()));
+        }
+        assert_eq!(shared::load::<Settings>(directory).unwrap().rights(), Rights::new());
     }
 
     #[test]
