@@ -37,6 +37,12 @@ fn only_an_absent_corosync_conf_means_no_cluster() {
     assert_is_cluster();
     assert_says(&c, "relevo status --json", "Line is not opening or closing section");
 
+    c.ok("nodo1", &format!(": > {CONF}"));
+    assert_says(&c, "relevo status --json", "does not name the cluster's nodes");
+    let change = "curl -s --unix-socket /run/pcsd.socket --data-urlencode 'json_data={\"permissions\": {}}' \
+                  http://localhost/remote/set_permissions";
+    assert_says(&c, change, "does not name the cluster's nodes");
+
     // Root can read any file, but not the target of a dangling link.
     c.ok("nodo1", &format!("ln -sf /run/unmounted/corosync.conf {CONF}"));
     for line in ["relevo status --json", "relevo doctor", "crm cluster status", "pcs cluster start --all"] {

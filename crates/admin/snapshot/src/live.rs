@@ -160,7 +160,7 @@ pub fn votes() -> Option<Votes> {
 /// file is damaged.
 fn conf() -> Option<(Section, Option<ReadError>)> {
     match File::find(corosync_conf::PATH) {
-        Ok(file) => file.map(|file| (file.parse_lossy(), file.parse().err())),
+        Ok(file) => file.map(|file| (file.parse_lossy(), file.parse_cluster().err())),
         Err(error) => Some((Section::default(), Some(error))),
     }
 }
@@ -176,7 +176,7 @@ pub fn is_remote_host() -> bool {
 
 /// The settings in this node's `corosync.conf`, if it has a valid one. [`facts`] tells what is wrong with another.
 pub fn ring() -> Option<RingSettings> {
-    let conf = File::read(corosync_conf::PATH).and_then(|file| file.parse()).ok()?;
+    let conf = File::read(corosync_conf::PATH).and_then(|file| file.parse_cluster()).ok()?;
     Some(RingSettings::of(&conf))
 }
 

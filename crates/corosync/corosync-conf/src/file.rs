@@ -16,6 +16,8 @@ pub enum ReadError {
     Unreadable { path: PathBuf, source: io::Error },
     #[error("{}:{}: {source}", path.display(), source.line)]
     Invalid { path: PathBuf, source: ParseError },
+    #[error("{} does not name the cluster's nodes; copy it from another node", path.display())]
+    Incomplete { path: PathBuf },
 }
 
 impl From<ReadError> for io::Error {
@@ -24,6 +26,7 @@ impl From<ReadError> for io::Error {
         match error {
             ReadError::Absent { source, .. } | ReadError::Unreadable { source, .. } => source,
             ReadError::Invalid { source, .. } => io::Error::new(ErrorKind::InvalidData, source),
+            ReadError::Incomplete { .. } => io::Error::new(ErrorKind::InvalidData, "it has no nodes"),
         }
     }
 }
@@ -87,6 +90,18 @@ impl File {
     pub fn parse(&self) -> Result<Section, ReadError> {
         Section::parse_as(&self.text, Syntax::Corosync)
             .map_err(|source| ReadError::Invalid { path: self.path.clone(), source })
+    }
+
+    /// As [`File::parse`], for a decision that rests on the members. An empty or truncated file can have a valid syntax.
+    ///
+    /// # Errors
+    /// Also when there is no node.
+    pub fn parse_cluster(&self) -> Result<Section, ReadError> {
+        let conf = self.parse()?;
+        if conf.nodes().next().is_none() {
+            return Err(ReadError::Incomplete { path: self.path.clone() });
+        }
+        Ok(conf)
     }
 
     /// See [`Section::parse_lossy`].
@@ -156,6 +171,12 @@ mod tests {
         let invalid = file(b"totem {\ncluster_name: c\noops\n}\n");
         assert!(matches!(invalid.parse(), Err(ReadError::Invalid { source, .. }) if source.line == 3));
         assert_eq!(invalid.parse_lossy().cluster_name(), Some("c"));
+    }
+
+    #[test]
+    fn an_empty_file_is_no_cluster_of_zero_nodes() {
+        assert!(matches!(file(b"").parse_cluster(), Err(ReadError::Incomplete { .. })));
+        assert!(file(b"nodelist {\nnode {\nname: n1\n}\n}\n").parse_cluster().is_ok());
     }
 
     #[test]

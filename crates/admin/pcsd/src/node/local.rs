@@ -23,6 +23,14 @@ impl Cluster {
         Ok(File::find(COROSYNC_CONF)?.map(|file| Cluster(file.parse_lossy())))
     }
 
+    /// As [`Cluster::find`], for a change that must reach all members.
+    ///
+    /// # Errors
+    /// Also when corosync.conf is invalid.
+    pub fn find_valid() -> Result<Option<Cluster>, ReadError> {
+        File::find(COROSYNC_CONF)?.map(|file| file.parse_cluster().map(Cluster)).transpose()
+    }
+
     pub fn name(&self) -> &str {
         self.0.cluster_name().unwrap_or_default()
     }

@@ -82,9 +82,9 @@ impl<'a> Round<'a> {
     /// Fetches the copies of the other nodes, and stores the newest. A change must start from the result.
     ///
     /// # Errors
-    /// When corosync.conf or a local copy cannot be read, or a copy cannot be written.
+    /// When corosync.conf is invalid, it or a local copy cannot be read, or a copy cannot be written.
     pub async fn begin(directory: &'a Path) -> Result<Round<'a>, Error> {
-        let cluster = Cluster::find()?;
+        let cluster = Cluster::find_valid()?;
         let mut round = Round {
             directory,
             cluster_name: cluster.as_ref().map(|cluster| cluster.name().into()).unwrap_or_default(),
@@ -144,8 +144,8 @@ impl<'a> Round<'a> {
         let withdrawn = Withdrawals::read::<F>(self.directory)?.beside(&others);
         let Some(newest) = shared::newest(own.as_ref(), &others, &withdrawn) else { return Ok(()) };
 
-        if !own.is_some_and(|own| own.agrees_with(&newest)) {
-            newest.store(self.directory)?;
+        if !own.as_ref().is_some_and(|own| own.agrees_with(&newest)) {
+            newest.adopt(self.directory, own.as_ref())?;
             self.adopted.push(F::NAME);
         }
         Ok(())
@@ -248,6 +248,6 @@ pub async fn run(directory: PathBuf, log: Log) {
             log.warning(problem);
         }
         logged = problems;
-        tokio::time::sleep(pause).await;
+        let _ = tokio::time::timeout(pause, sync::RECEIVED.notified()).await;
     }
 }

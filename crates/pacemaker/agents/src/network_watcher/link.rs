@@ -27,7 +27,7 @@ pub(super) struct LinkCheck {
 
 /// Whether a working interface has one of Corosync's addresses; `None` if corosync.conf has names instead, or is unusable.
 fn can_reach_cluster(interfaces: &Interfaces) -> Option<bool> {
-    let conf = corosync_conf::File::read(corosync_conf::PATH).and_then(|file| file.parse()).ok()?;
+    let conf = corosync_conf::File::read(corosync_conf::PATH).and_then(|file| file.parse_cluster()).ok()?;
     let texts = conf.nodes().flat_map(|node| node.addresses());
     let addresses: Vec<IpAddr> = texts.map(|(_, text)| text.parse().ok()).collect::<Option<_>>()?;
     Some(addresses.iter().flat_map(|ip| interfaces.with_address(*ip)).any(Link::is_running))

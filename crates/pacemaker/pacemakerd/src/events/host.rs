@@ -115,7 +115,7 @@ pub fn configured_nodes() -> Option<BTreeMap<String, String>> {
 
 /// `None` if the file is unusable. The callers then keep what they knew, and the status reports the cause.
 fn conf() -> Option<Section> {
-    File::read(corosync_conf::PATH).and_then(|file| file.parse()).ok()
+    File::read(corosync_conf::PATH).and_then(|file| file.parse_cluster()).ok()
 }
 
 /// `None` if Corosync does not answer, or may keep quorum with fewer votes than it names.
