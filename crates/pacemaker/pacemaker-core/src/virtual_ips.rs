@@ -84,6 +84,8 @@ pub(crate) fn note_result(shared: &mut Shared, operation: &Operation, rc: i32) {
     shared.virtual_ips.note(operation, rc);
     match operation.task {
         Task::Monitor if rc == 0 => note_start(shared, operation),
+        // A copy that has failed is still a later or an earlier one, until its recovery has stopped it.
+        Task::Monitor if operation.interval_ms > 0 => {}
         Task::Monitor | Task::Stop => shared.controller.tenures().end(&operation.resource),
         _ => {}
     }
