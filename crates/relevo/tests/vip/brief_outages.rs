@@ -12,6 +12,9 @@ const BRIEF: Duration = Duration::from_millis(1_500);
 /// A verdict or a failed link check would have taken effect after this time.
 const AFTERMATH: Duration = Duration::from_secs(3);
 
+/// Faults of a link that are this far apart do not add up.
+const CALM: Duration = Duration::from_millis(5_500);
+
 /// A pair in which nodo1 holds an address with commands.
 fn pair(name: &str) -> Option<Cluster> {
     let c = web_hosts(name)?;
@@ -71,11 +74,32 @@ fn a_recreated_interface_gets_its_address_back_without_a_failure() {
         c.ok("nodo1", &format!("{fault} && sleep 1.6 && {repair}"));
         await_on(&c, PUBLIC, "nodo1");
         assert_eq!(calls(&c, "vip"), before, "{fault}");
+        sleep(CALM);
     }
     c.ok("nodo1", "test ! -e /run/demoted");
     assert!(!c.ok("nodo2", "cibadmin -Q -o status").contains("vip_last_failure"));
 
     c.ok("nodo1", "ip link del eth1");
+    await_on(&c, PUBLIC, "nodo2");
+
+    c.ok("nodo2", "pcs resource unmanage vip && crm_resource --wait");
+    c.ok("nodo2", &format!("ip link del eth1 && sleep 1 && {UPLINK}"));
+    c.until("the monitor fails", |c| c.ok("nodo2", "cibadmin -Q -o status").contains("vip_last_failure"));
+    assert!(!has(&c, "nodo2", PUBLIC), "an unmanaged address is left alone");
+}
+
+#[test]
+fn a_flapping_link_moves_the_address() {
+    const PUBLIC: &str = "10.1.0.100";
+    let Some(c) = cluster_over("vip-flapping", 2, PATIENT) else { return };
+    on_both(&c, UPLINK);
+    c.ok("nodo1", &format!("relevo vip add {PUBLIC} --yes && relevo vip move vip nodo1"));
+    await_on(&c, PUBLIC, "nodo1");
+
+    c.ok(
+        "nodo1",
+        "for i in 1 2 3 4; do ip link set eth1 down; sleep 1.2; ip link set eth1 up; sleep 1; done",
+    );
     await_on(&c, PUBLIC, "nodo2");
 }
 

@@ -59,7 +59,7 @@ pub(crate) struct Config {
     check: Option<Check>,
     user: Option<String>,
     stable_after: Option<Duration>,
-    interval: Duration,
+    pub interval: Duration,
     timeout: Duration,
     fall: u32,
     rise: u32,
@@ -128,14 +128,22 @@ pub(crate) fn is_partly_working(ip: std::net::IpAddr) -> bool {
     checks.any(|check| check.works_without(ip, &state))
 }
 
-/// Whether the link check of this address sees a fault of its interfaces, or has just seen one.
-pub(crate) fn has_recent_link_fault(ip: std::net::IpAddr) -> bool {
+/// The link checks of this address, each with its id.
+fn link_checks(ip: std::net::IpAddr) -> Vec<(String, Network)> {
+    let all = Duty::Link.all().into_iter();
+    let checks = all.filter_map(|(id, parameters)| Some((id, Network::read(&parameters).ok()??)));
+    checks.filter(|(_, check)| check.announced.contains(&ip)).collect()
+}
+
+/// Whether the link check of this address finds a fault of its interfaces now.
+pub(crate) fn has_link_fault(ip: std::net::IpAddr) -> bool {
     let Ok(state) = network::Interfaces::read() else { return false };
-    Duty::Link.all().iter().any(|(id, parameters)| {
-        let Ok(Some(check)) = Network::read(parameters) else { return false };
-        check.announced.contains(&ip)
-            && (check.verify(&state).is_err() || network_watcher::has_seen_fault(id))
-    })
+    link_checks(ip).iter().any(|(_, check)| check.verify(&state).is_err())
+}
+
+/// Whether a recent fault of its interfaces may have removed this address, and the cluster manages it.
+pub(crate) fn may_restore(ip: std::net::IpAddr) -> bool {
+    link_checks(ip).iter().any(|(id, _)| network_watcher::has_seen_fault(id))
 }
 
 pub(crate) fn is_known_to_run(id: &str) -> bool {

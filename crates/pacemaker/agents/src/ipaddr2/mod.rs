@@ -27,7 +27,7 @@ use place::{Place, Unplaced};
 pub use place::{choose, contains};
 use sys::rtnl::{Address, AddressOptions, Link, Rtnl};
 
-use crate::healthcheck::{has_recent_link_fault, is_partly_working};
+use crate::healthcheck::{has_link_fault, is_partly_working, may_restore};
 use crate::log;
 use crate::{Agent, Outcome, Parameters};
 
@@ -201,12 +201,16 @@ fn is_left_to_link_check(kernel: &mut Rtnl, config: &Config) -> bool {
 /// An interface loses its addresses when it is recreated or reconfigured. The link check decides whether that lasts long
 /// enough for a move; a failed monitor would bypass its hold time. Once the place is back, the address is added again.
 fn outlasts_link_fault(kernel: &mut Rtnl, config: &Config, parameters: &Parameters) -> bool {
-    if !has_recent_link_fault(config.ip) {
-        return false;
+    let link = place::find(kernel, config).ok().map(|place| place.link);
+    let link = link.filter(|link| link.is_up() && (config.ip.is_ipv4() || has_ipv6(link)));
+    let Some(link) = link else { return has_link_fault(config.ip) || may_restore(config.ip) };
+    if !may_restore(config.ip) {
+        return has_link_fault(config.ip);
     }
 
-    let is_usable = has_place(kernel, config) && place::find(kernel, config).is_ok_and(|it| it.link.is_up());
-    if !is_usable {
+    // Another node has taken over during a longer fault. The cluster is about to stop this copy.
+    let is_taken = conflict::served_elsewhere(&link, &[config.ip], None).is_ok_and(|hosts| !hosts.is_empty());
+    if is_taken {
         return true;
     }
 

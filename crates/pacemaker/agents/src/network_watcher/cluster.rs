@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use cib_model::nvset::pairs_below;
 use cib_model::resource::Resource;
 use cib_model::status::{self, Activity};
 use cib_model::vip::{self, CheckResult, Level, Part, VirtualIp, impairment_attribute};
@@ -42,6 +43,8 @@ pub(super) struct Service {
     /// All addresses and routes have started here.
     pub is_complete: bool,
     pub is_elsewhere: bool,
+    /// An address may be unmanaged, so nothing but the administrator may add it.
+    pub may_be_unmanaged: bool,
     /// As [`Peer::required`].
     pub required: Level,
     pub peers: Vec<Peer>,
@@ -52,6 +55,13 @@ pub(super) struct Service {
 
 fn activity(cib: &Document, node: &str, resource: Resource<'_>) -> Option<Activity> {
     status::node_named(cib, node)?.history(resource.id())?.activity()
+}
+
+/// It evaluates no rule and no precedence, so it errs towards `true`.
+fn may_be_unmanaged(cib: &Document, resource: Resource<'_>) -> bool {
+    let defaults = cib.root_element().path(&["configuration", "rsc_defaults"]);
+    let mut pairs = defaults.into_iter().chain([resource.outermost().element()]).flat_map(pairs_below);
+    pairs.any(|pair| pair.is_named("is-managed") && !pair.value().is_some_and(base::is_true))
 }
 
 fn required_level(vip: &VirtualIp<'_>, results: &[CheckResult<'_>]) -> Level {
@@ -119,6 +129,7 @@ fn services(cib: &Document, own_node: &str) -> Vec<Service> {
             is_elsewhere: others
                 .iter()
                 .any(|node| activity(cib, node, vip.leader) == Some(Activity::Started)),
+            may_be_unmanaged: vip.parts(Part::Address).any(|address| may_be_unmanaged(cib, address)),
             required: required_level(&vip, &results),
             peers: allowed.map(|node| Peer::read(cib, &vip, node, &results)).collect(),
             has_offline_node,

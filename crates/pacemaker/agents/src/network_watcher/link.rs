@@ -10,6 +10,7 @@ use cib_model::vip::{Impairment, Level};
 use sys::rtnl::Link;
 
 use super::cluster::{Observer, Peer, Service};
+use super::flaps::Flaps;
 use super::gains::Gains;
 use super::holdings::Holdings;
 use super::lone_start::LoneStart;
@@ -23,6 +24,7 @@ pub(super) struct LinkCheck {
     pub tracker: Tracker,
     /// It has failed only because of [`LoneStart`].
     is_held_back: bool,
+    flaps: Flaps,
 }
 
 /// Whether a working interface has one of Corosync's addresses; `None` if corosync.conf has names instead, or is unusable.
@@ -37,7 +39,12 @@ impl LinkCheck {
     pub fn new(parameters: Parameters, trusts_first: bool) -> Option<LinkCheck> {
         let mut config = Config::read(&parameters).ok()?;
         config.trusts_first |= trusts_first;
-        Some(LinkCheck { parameters, tracker: Tracker::new(config), is_held_back: false })
+        Some(LinkCheck {
+            parameters,
+            tracker: Tracker::new(config),
+            is_held_back: false,
+            flaps: Flaps::default(),
+        })
     }
 
     pub fn follow(&mut self, cluster: &Observer) {
@@ -95,7 +102,9 @@ impl LinkCheck {
     ) -> Option<Instant> {
         let service = cluster.service_of(&self.tracker.config.id);
         let interface_fault = self.fault(interfaces);
-        if interface_fault.is_some() {
+        if service.is_some_and(|service| service.may_be_unmanaged) {
+            super::forget_fault(&self.tracker.config.id);
+        } else if interface_fault.is_some() {
             super::note_fault(&self.tracker.config.id);
         }
 
@@ -131,7 +140,14 @@ impl LinkCheck {
         self.tracker.verdict.has_conflict =
             self.tracker.config.announced().iter().any(|ip| holdings.has_rival(*ip));
         self.tracker.verdict.impairment = impairment.map(|kind| kind as u8);
+
+        let hold = self.tracker.config.interval;
+        let earlier_downtime = self.flaps.note(failure.is_some(), now, hold);
         self.tracker.count(failure, now);
+        if let Some(downtime) = earlier_downtime {
+            self.tracker.due = now + hold.saturating_sub(downtime);
+        }
+
         (self.tracker.verdict.level == Some(Level::Uncertain)).then_some(self.tracker.due)
     }
 }

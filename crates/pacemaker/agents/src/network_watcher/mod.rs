@@ -6,6 +6,7 @@
 mod cluster;
 pub(crate) mod duty;
 mod event_loop;
+mod flaps;
 mod gains;
 mod holdings;
 mod link;
@@ -69,13 +70,18 @@ fn fault_path(check: &str) -> PathBuf {
     duty::path(check, "fault")
 }
 
-/// Records that a link check sees a fault of its interfaces now.
+/// Records that a link check sees a fault of its interfaces now, which permits the monitors to add its addresses again.
 fn note_fault(check: &str) {
     // Without the record, an address that the fault has removed is recovered as a failed resource.
     let _ = sys::file::replace(&fault_path(check), sys::clock::monotonic_ms().to_string().as_bytes(), 0o600);
 }
 
-/// Whether a link check has seen a fault of its interfaces within [`RECENT_FAULT_MS`].
+fn forget_fault(check: &str) {
+    // There is usually no record.
+    let _ = std::fs::remove_file(fault_path(check));
+}
+
+/// Whether a link check has recorded a fault of its interfaces within [`RECENT_FAULT_MS`].
 pub(crate) fn has_seen_fault(check: &str) -> bool {
     let Ok(text) = std::fs::read_to_string(fault_path(check)) else { return false };
     text.parse().is_ok_and(|seen_ms| sys::clock::monotonic_ms().saturating_sub(seen_ms) < RECENT_FAULT_MS)
