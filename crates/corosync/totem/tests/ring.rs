@@ -7,6 +7,8 @@ use base::NodeId;
 use totem::{Config, Destination, Event, Instant, State, Timing, TimingSettings, Totem};
 
 const LATENCY: Duration = Duration::from_micros(200);
+/// A ring that has lasted this long is stable, so its next failure meets no backoff.
+const CALM: Duration = Duration::from_secs(6);
 
 #[derive(Default)]
 struct Log {
@@ -271,7 +273,7 @@ fn lost_packets_are_repeated() {
 #[test]
 fn a_silent_node_is_out_within_three_seconds_and_comes_back() {
     let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
-    net.run(Duration::from_millis(1500));
+    net.run(CALM);
     for other in [1, 2] {
         net.cut.extend([(NodeId(3), NodeId(other)), (NodeId(other), NodeId(3))]);
     }
@@ -327,7 +329,7 @@ fn a_departure_reports_the_timeout_that_was_in_force() {
         [(None, false, true), (Some(150), true, false), (Some(1000), false, false)]
     {
         let mut net = Net::with_token(&[NodeId(1), NodeId(2)], token_ms);
-        net.run(Duration::from_millis(1500));
+        net.run(CALM);
         net.nodes.remove(&NodeId(2));
         net.refusing.insert(NodeId(2));
         net.run(Duration::from_millis(3000));
@@ -389,7 +391,7 @@ fn a_host_without_power_does_not_count_as_up() {
 #[test]
 fn a_node_rejoins_immediately_after_a_long_stall_and_knows_why() {
     let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
-    net.run(Duration::from_millis(1500));
+    net.run(CALM);
     let mut paused = net.nodes.remove(&NodeId(3)).unwrap();
     net.run(Duration::from_millis(3000));
     net.assert_members(&[NodeId(1), NodeId(2)]);
@@ -407,7 +409,7 @@ fn a_node_rejoins_immediately_after_a_long_stall_and_knows_why() {
 fn a_power_cut_just_after_a_local_stall_is_not_blamed_on_the_stall() {
     let ids = [1, 2].map(NodeId);
     let mut net = Net::new(&ids);
-    net.run(Duration::from_millis(1500));
+    net.run(CALM);
     net.asleep.insert(NodeId(2), Vec::new());
     net.run(Duration::from_secs(4));
     net.wake(NodeId(2));
@@ -467,7 +469,7 @@ fn nodes_that_stall_together_stay_in_one_ring() {
 #[test]
 fn a_node_repeats_its_join_after_an_announcement() {
     let mut net = Net::new(&[NodeId(1), NodeId(2)]);
-    net.run(Duration::from_millis(1500));
+    net.run(CALM);
     net.asleep.insert(NodeId(2), Vec::new());
     net.run(Duration::from_millis(3000));
     net.cut_off(NodeId(2));
