@@ -42,6 +42,7 @@ fn only_an_absent_corosync_conf_means_no_cluster() {
     let change = "curl -s --unix-socket /run/pcsd.socket --data-urlencode 'json_data={\"permissions\": {}}' \
                   http://localhost/remote/set_permissions";
     assert_says(&c, change, "does not name the cluster's nodes");
+    assert_says(&c, "pcs host deauth nodo2.example.com", "The other nodes may not get this change");
 
     // Root can read any file, but not the target of a dangling link.
     c.ok("nodo1", &format!("ln -sf /run/unmounted/corosync.conf {CONF}"));

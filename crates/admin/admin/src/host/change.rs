@@ -27,6 +27,12 @@ impl Change {
         let stored = known(env.paths)?;
         let conf = conf::find(env.paths)?.unwrap_or_default();
         let members = conf.node_labels();
+        // This is no error, because the repair of the file may need a token.
+        if let Ok(Some(file)) = corosync_conf::File::find(&env.paths.corosync_conf)
+            && let Err(error) = file.parse_cluster()
+        {
+            env.warn(HostReport::MembersUnknown { reason: error.to_string() });
+        }
 
         let host = |name: &String| new.iter().find(|host| host.name == *name).or(stored.hosts.get(name));
         let hosts: Vec<Host> = members.iter().filter_map(host).cloned().collect();
@@ -74,7 +80,7 @@ impl Change {
             })?;
         }
         if !node_list.is_empty() {
-            env.warn(HostReport::NotSynchronized { node_list, is_removal: !removed.is_empty() });
+            env.warn(HostReport::NotSynchronized { node_list, removed: removed.to_vec() });
         }
         Ok(())
     }

@@ -25,10 +25,13 @@ reports! {
         IncorrectCredentials { node: String } = IncorrectCredentials("{node}: Username and/or password is incorrect"),
         Unreachable { node: String, reason: String } = NodeCommunicationError("Unable to communicate with {node}\n  {reason}"),
         NotFound { host_list: Vec<String> } = Other("Following hosts were not found: {}", quoted_list(host_list)),
-        NotSynchronized { node_list: Vec<String>, is_removal: bool } = Other(
+        NotSynchronized { node_list: Vec<String>, removed: Vec<String> } = Other(
             "Unable to synchronize and save known-hosts on nodes: {}. Run 'pcs host {}' there.",
-            quoted_list(node_list), if *is_removal { "deauth" } else { "auth" }
+            quoted_list(node_list),
+            // Without names, that command would remove all tokens.
+            if removed.is_empty() { "auth".into() } else { format!("deauth {}", removed.join(" ")) }
         ),
+        MembersUnknown { reason: String } = Other("The other nodes may not get this change: {reason}"),
     }
 }
 

@@ -176,7 +176,7 @@ fn no_node_is_passed_over_silently(desk: &Desk) {
     known.hosts.get_mut("n3").unwrap().token.clear();
     known.save(&hosts.paths.known_hosts).unwrap();
     hosts.refused("cluster authkey corosync --skip-offline", "Host 'n3' is not known to pcs");
-    hosts.run("host deauth n4", 0, "known-hosts on nodes: 'n3'");
+    hosts.run("host deauth n4", 0, "known-hosts on nodes: 'n3'. Run 'pcs host deauth n4' there");
 }
 
 fn a_trial_file_changes_no_node(desk: &Desk) {
