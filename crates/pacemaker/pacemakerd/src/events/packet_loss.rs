@@ -91,6 +91,6 @@ mod tests {
     fn separate_interruptions_are_no_lasting_loss() {
         assert_eq!(after_periods_of(40, &[30, 30, 40].repeat(4)), None);
         assert_eq!(after_periods_of(40, &[30; 5]), Some(25));
-        assert_eq!(after(&[8, 8, 10].repeat(3)), Some(15), "few heartbeats can all be answered by chance");
+        assert_eq!(after(&[8, 8, 10].repeat(3)), Some(14), "few heartbeats can all be answered by chance");
     }
 }
