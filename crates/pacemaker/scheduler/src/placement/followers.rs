@@ -1,15 +1,14 @@
 //! What the dependents of a unit prefer.
 //!
 //! A primary is placed first, so it has to choose for its dependents too. An indirect one counts once, however many colocations lead
-//! to it, and none counts if it would leave the primary without a node.
+//! to it, and none counts if it would leave the primary without a node. A dependent passes on its own preferences, and not those
+//! of its other primaries, because no constraint says that it matters more than they do.
 
-use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::{INFINITY, Score};
 
 use super::capacity;
-use super::possible::sibling_to_join;
 use super::primaries::{Anchor, prefer_instances, zone};
 use super::units::{Link, Unit};
 use super::{Board, ScoreReason, ScoreTable, table};
@@ -104,16 +103,12 @@ enum Outlook {
     Own,
     /// Those that the earlier decisions have left to a follower that takes precedence.
     Remaining,
-    /// Those that the earlier decisions have left to any follower that the unit could strand.
-    Decided,
-    /// Those on the nodes where its other primaries can run too.
-    Joint,
 }
 
 /// The wishes that can be granted to the followers of a unit, whose scores on its possible nodes are `scores`.
 /// The `full` nodes have no room for the unit.
 pub(super) fn wishes(board: &Board<'_>, unit: Unit, scores: Scores, full: &NodeMask) -> Vec<Wish> {
-    walk(board, unit, scores, full, Outlook::Joint)
+    walk(board, unit, scores, full, Outlook::Remaining)
 }
 
 /// How much the followers of a clone or bundle can set against a negative score on each node. Other instances serve those that run
@@ -144,9 +139,6 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
     let occupied = NodeMask::of(board.occupied_nodes(unit).filter(|node| scores.get(*node).is_some()));
     let is_held = unit.role().is_some() && occupied.nodes().any(|node| is_held(board, paths.clone(), node));
 
-    let initial = scores.clone();
-    let claim = LazyCell::new(|| claim(board, unit, initial, full));
-
     let mut deferred = BTreeMap::<Round, VecDeque<Path>>::new();
     while let Some(path) = paths.pop().or_else(|| deferred.values_mut().find_map(VecDeque::pop_front)) {
         let possible = board.placement.possible.nodes(path.last.other);
@@ -170,18 +162,6 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
             continue;
         }
         let mut preferred = preference(board, unit, path, outlook);
-        if outlook == Outlook::Joint && path.weight > 0.0 {
-            // The other primaries of one follower must not prevent the failover or the requested move of another.
-            let open = scores.map(|own| own.is_some());
-            let left = open.and(&preferred.map(|theirs| theirs > Some(Score::MINUS_INFINITY)));
-            let is_obstacle =
-                (1..open.count()).contains(&left.count()) && left.and(&claim.nodes).count() == 0;
-            if !may_join(board, unit, path, &scores, &preferred) {
-                preferred = preference(board, unit, path, Outlook::Remaining);
-            } else if is_obstacle {
-                preferred = preference(board, unit, path, claim.outlook);
-            }
-        }
 
         // A ban moves the unit only if the follower can come along. One that stays where it is still speaks for its own followers.
         let reachable = if is_held { &occupied } else { possible };
@@ -248,55 +228,6 @@ pub(super) fn report_limit(board: &mut Board<'_>) {
     }
 }
 
-/// What the followers' own bans, failures and pins demand of a unit.
-struct Claim {
-    nodes: NodeMask,
-    /// What still counts for a follower whose other primaries exclude all these nodes.
-    outlook: Outlook,
-}
-
-/// While all followers can keep running, the unit stays with a primary that is already placed.
-fn claim(board: &Board<'_>, unit: Unit, scores: Scores, full: &NodeMask) -> Claim {
-    let mut outlook = Outlook::Decided;
-    let mut allowed = scores.map(|own| own.is_some());
-    let mut pinned = NodeMask::default();
-    for wish in walk(board, unit, scores, full, Outlook::Remaining) {
-        let possible = board.placement.possible.nodes(wish.last.other);
-        if possible.count() > 0 {
-            allowed = allowed.and(&wish.amounts.map(|amount| amount > Some(Score::MINUS_INFINITY)));
-            let pins = possible.and(&wish.amounts.map(|amount| amount == Some(Score::INFINITY)));
-            pinned = pinned.combine(&pins, |earlier, own| earlier || own);
-
-            let is_banned = |node| wish.amounts.get(node) == Some(Score::MINUS_INFINITY);
-            if !has_role(board, wish.last.other) || board.occupied_nodes(wish.last.other).any(is_banned) {
-                outlook = Outlook::Remaining;
-            }
-        }
-    }
-
-    pinned = pinned.and(&allowed);
-    Claim { nodes: if pinned.count() > 0 { pinned } else { allowed }, outlook }
-}
-
-/// Whether the other primaries of a follower, which leave it the `joint` scores, may limit the nodes of a unit with these `scores`.
-fn may_join(board: &Board<'_>, unit: Unit, path: Path, scores: &Scores, joint: &Scores) -> bool {
-    // No constraint relates the unit to those primaries, so its own pin or optional colocation comes first.
-    let is_optional = |link: &Link| !board.placement.colocation(link.colocation).is_mandatory();
-    let rejected = scores.combine(joint, |own, theirs| own.filter(|_| theirs <= Some(Score::MINUS_INFINITY)));
-    // A pin to another node does not take the unit away from a working service.
-    let can_stay =
-        board.occupied_nodes(unit).any(|node| scores.get(node).is_some() && rejected.get(node).is_none());
-    let is_pinned = highest(&rejected) == Score::INFINITY && !can_stay;
-    if is_pinned || board.relations.of(unit).primaries.iter().any(is_optional) {
-        return false;
-    }
-
-    // A node from which the follower itself is banned is lost in any case.
-    let own = &board.own_scores[path.last.other.resource()];
-    let is_lost = |node| rejected.get(node).is_some() && own.get(node) > Some(Score::MINUS_INFINITY);
-    !board.occupied_nodes(unit).any(is_lost) || sibling_to_join(board, unit, path.last.other).is_some()
-}
-
 /// Whether an unmanaged follower keeps a promotion on its node against the bans of the others. As with Pacemaker, a ban
 /// overrides only the followers before it, and those up to the end of its first branch.
 fn is_held(board: &Board<'_>, mut paths: Vec<Path>, node: NodeIdx) -> bool {
@@ -349,8 +280,8 @@ fn is_waiting(board: &Board<'_>, unit: Unit, path: Path) -> bool {
         && board.turns[follower.slot()] < board.turns[unit.slot()]
 }
 
-/// A follower's scores within the limits of the earlier decisions. They count only if the follower takes precedence, or if the unit
-/// could leave it without a node. Otherwise they would move the unit for nothing.
+/// A follower's scores within the limits of the earlier decisions. They count only if the follower takes precedence, or has been
+/// placed already.
 fn remaining_scores(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Option<Scores> {
     let follower = path.last.other;
     let table = &board.placement.tables[follower.resource()];
@@ -375,37 +306,28 @@ fn remaining_scores(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook)
         return Some(table.scores().clone());
     }
 
-    let is_at_stake = path.optional_links == 0;
-    if is_at_stake && board.is_decided[follower.slot()] {
+    if path.optional_links == 0 && board.is_decided[follower.slot()] {
         // In a loop, a dependent can precede its primary. It can then run only where it is.
         let providers = board.placement.providers(board.state, follower.resource(), None, false);
         return Some(table.scores_on(&NodeMask::of(providers.into_iter().map(|(_, site)| site))));
     }
 
-    // A running primary is not interrupted for a stopped follower of lower precedence.
-    let is_waiting = is_waiting(board, unit, path);
     let links = &board.relations.of(follower).primaries;
-    let must_meet = matches!(outlook, Outlook::Decided | Outlook::Joint)
-        && is_at_stake
-        && (has_role(board, follower) || !has_role(board, unit));
-    if !(is_waiting || must_meet) || links.len() < 2 {
+    if !is_waiting(board, unit, path) || links.len() < 2 {
         return None;
     }
 
-    // Even for one that takes precedence, it joins only the more important primaries, so that a primitive demotes no instance.
+    // As with Pacemaker, the unit joins only the more important primaries, so that a primitive demotes no instance.
     let mut table = table.clone();
     let mandatory = links.iter().take_while(|link| {
-        board.placement.colocations[link.colocation].is_mandatory()
-            && (must_meet || link.colocation != path.last.colocation)
+        board.placement.colocations[link.colocation].is_mandatory() && link.colocation != path.last.colocation
     });
     let decided = mandatory.filter(|link| board.is_decided[link.other.slot()]);
     for anchor in decided.filter_map(|link| Anchor::of(board, link.colocation)) {
         anchor.apply(&mut table, &board.placement.available);
     }
-    if is_waiting {
-        prefer_instances(board, follower, &mut table);
-    }
-    (is_waiting || board.prospects(&table).count() > 0).then(|| table.scores().clone())
+    prefer_instances(board, follower, &mut table);
+    Some(table.scores().clone())
 }
 
 /// Adds the paths to the direct dependents of a unit, the most important last.
@@ -476,23 +398,6 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Sc
         scores = without_group_bans(board, follower.resource(), scores);
     }
 
-    // The unit joins the other primaries of a follower on a node where all of them can run, even if they are placed later.
-    let possible = board.placement.possible.nodes(follower);
-    let decides_node = match unit {
-        Unit::Single(_) => true,
-        Unit::Instances(_) => false,
-        Unit::Promoted(_) => board.placement.colocations[path.first].primary_role == Some(Role::Promoted),
-    };
-    if path.is_binding
-        && outlook == Outlook::Joint
-        && decides_node
-        && !matches!(follower, Unit::Promoted(_))
-        && possible.count() > 0
-        && board.state.is_controlled(follower.resource())
-    {
-        scores = scores.combine(possible, |score, is_possible| score.filter(|_| is_possible));
-    }
-
     // Only the first member has the locations of its group, but each one brings the group to its primary.
     if let Some(group) = entered_group(board, path) {
         scores =
@@ -543,6 +448,29 @@ fn without_group_bans(board: &Board<'_>, member: ResourceIdx, scores: Scores) ->
         scores.set(current, Some(state.resource(member).stickiness.max(Score::ZERO)));
     }
     scores
+}
+
+/// Whether a follower runs on the unit's `current` node with another primary that it would not find on the `other` node.
+pub(super) fn would_strand(
+    board: &Board<'_>,
+    unit: Unit,
+    wishes: &[Wish],
+    current: NodeIdx,
+    other: NodeIdx,
+) -> bool {
+    let state = board.state;
+    let bound: BTreeSet<_> = wishes.iter().filter(|wish| wish.is_bound).map(|wish| wish.last.other).collect();
+    let has_role_on = |one: Unit, node| {
+        let role = one.role().unwrap_or(Role::Started);
+        let mut parts = state.config.primitives(one.resource());
+        board.placement.possible.nodes(one).get(node)
+            && parts.any(|part| state.role(part) >= role && board.current_node(part) == Some(node))
+    };
+    let stays_behind =
+        |primary: Unit| primary != unit && !bound.contains(&primary) && !has_role_on(primary, other);
+
+    let mut running = bound.iter().filter(|follower| has_role_on(**follower, current));
+    running.any(|follower| board.relations.supports(*follower).any(stays_behind))
 }
 
 fn has_role(board: &Board<'_>, unit: Unit) -> bool {

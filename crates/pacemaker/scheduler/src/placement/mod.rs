@@ -18,7 +18,6 @@ mod units;
 
 use std::cell::OnceCell;
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use base::Score;
@@ -60,8 +59,6 @@ pub struct Placement {
     pub(crate) orderings: Arc<[constraints::Ordering]>,
     pub(crate) requirements: Vec<Requirement>,
     possible: Possible,
-    /// See [`possible::separations`].
-    pub(crate) separations: BTreeSet<[Step; 2]>,
     available: NodeMask,
     remaining: IndexVec<NodeIdx, Amounts>,
     decided: Vec<ResourceIdx>,
@@ -83,7 +80,6 @@ impl Placement {
             available: config.nodes.indices().map(is_available).collect(),
             remaining: state.observed.nodes.iter().map(|node| Amounts::of(&node.capacity)).collect(),
             possible: Possible::default(),
-            separations: BTreeSet::new(),
             decided: Vec::new(),
             messages: Messages::default(),
         }
@@ -184,7 +180,6 @@ fn place_with(state: &ClusterState, constraints: &Constraints, colocations: Colo
 
     board.turns = agenda.turns;
     board.placement.possible = Possible::new(&board, &agenda.mandatory_first);
-    board.placement.separations = possible::separations(&board, &agenda.mandatory_first);
 
     // In a loop, precedence decides which colocation is passed over, unless that defeats a mandatory constraint.
     if agenda.by_precedence != agenda.mandatory_first {

@@ -11,7 +11,6 @@ use base::Score;
 use super::units::Unit;
 use super::{Board, followers, roles};
 use crate::node_map::{NodeMap, NodeMask};
-use crate::plan::Step;
 use crate::{NodeIdx, ResourceIdx, Role};
 
 #[derive(Debug, Clone, Default)]
@@ -77,69 +76,6 @@ impl Possible {
     pub fn nodes(&self, unit: Unit) -> &NodeMask {
         &self.masks[unit.slot()]
     }
-}
-
-/// The other primary of a follower, if a healthy unit may move to join it. The unit must be a primitive whose dependents all need
-/// that primary and can run on the same nodes, so that the move interrupts nothing else.
-pub(super) fn sibling_to_join(board: &Board<'_>, unit: Unit, follower: Unit) -> Option<Unit> {
-    if !matches!(unit, Unit::Single(_)) || !board.relations.of(unit).primaries.is_empty() {
-        return None;
-    }
-
-    let sibling = sole_sibling(board, unit, follower)?;
-    let possible = &board.placement.possible;
-    let needs_sibling = |dependent: Unit| {
-        board.state.is_controlled(dependent.resource())
-            && board.relations.supports(dependent).filter(|primary| [unit, sibling].contains(primary)).count()
-                == 2
-            && sole_sibling(board, unit, dependent) == Some(sibling)
-            && possible.nodes(dependent).nodes().eq(possible.nodes(follower).nodes())
-    };
-    let dependents = || board.relations.dependents(unit).iter().map(|link| link.other);
-    let top = |resource| board.state.config.top(resource);
-    let mut uses = board.placement.requirements.iter().filter(|need| need.prerequisite == unit.step());
-    let is_free = dependents().any(|dependent| dependent == follower)
-        && (dependents().len() == 1 || dependents().all(needs_sibling))
-        && uses.all(|need| {
-            dependents().any(|dependent| top(dependent.resource()) == top(need.dependent.resource))
-        });
-    is_free.then_some(sibling)
-}
-
-/// The only other primary of a unit's dependent. A third one could keep the dependent stopped after a move, unless it is a clone that
-/// runs wherever the unit can.
-fn sole_sibling(board: &Board<'_>, unit: Unit, dependent: Unit) -> Option<Unit> {
-    let possible = &board.placement.possible;
-    let is_everywhere = |primary: Unit| {
-        let instances = board.state.resource(primary.resource()).children.iter();
-        let running = NodeMask::of(instances.filter_map(|instance| board.current_node(*instance)))
-            .and(possible.nodes(primary));
-        matches!(primary, Unit::Instances(_))
-            && board.relations.supports(dependent).any(|support| support == primary)
-            && possible.nodes(unit).nodes().all(|node| running.get(node))
-    };
-    let primaries = board.relations.of(dependent).primaries.iter().map(|link| link.other);
-    let mut siblings = primaries.filter(|primary| *primary != unit && !is_everywhere(*primary));
-    siblings.next().filter(|_| siblings.next().is_none())
-}
-
-/// The pairs of primaries in which the second joins the first, because that cannot have its role on their present node.
-/// Each is given as the step that leads to its role.
-pub(super) fn separations(board: &Board<'_>, units: &[Unit]) -> BTreeSet<[Step; 2]> {
-    let is_possible = |unit, node| board.placement.possible.nodes(unit).get(node);
-    let mut pairs = BTreeSet::new();
-    for &unit in units {
-        for free in board.relations.supports(unit) {
-            if let Some(node) = board.occupied_nodes(free).find(|node| !is_possible(unit, *node))
-                && let Some(banned) = sibling_to_join(board, free, unit)
-                && is_possible(free, node)
-                && !is_possible(banned, node)
-            {
-                pairs.insert([banned.step(), free.step()]);
-            }
-        }
-    }
-    pairs
 }
 
 /// The nodes of a unit that does not obey its constraints, because it is unmanaged or blocked, at least in part.

@@ -1,7 +1,6 @@
 //! Chooses the instances to promote.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use base::Score;
 
@@ -103,7 +102,6 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
     let is_stuck = |instance| state.is_stuck_in(instance, Role::Promoted);
     let mut count = clone.children.iter().filter(|instance| is_stuck(**instance)).count();
     let mut per_node = NodeMap::<u32>::default();
-    let partners = partner_nodes(board, collective);
     candidates.sort_by_cached_key(|candidate| {
         let instance = candidate.instance;
         let own = state.resource_state(state.config.members(&instance)[0]);
@@ -111,7 +109,7 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
             own.active_on.contains(&candidate.node).then(|| state.role(instance).max(Role::Unpromoted));
         let number = state.resource(instance).instance.filter(|_| clone.is_unique || clone.parent.is_some());
         (
-            Reverse((is_stuck(instance), candidate.score, role, !own.failed, partners.get(candidate.site))),
+            Reverse((is_stuck(instance), candidate.score, role, !own.failed)),
             number,
             board.rank[candidate.site],
         )
@@ -136,39 +134,6 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
         }
         board.placement.candidates.insert(candidate.instance, candidate);
     }
-}
-
-/// The nodes on which the dependents of a vacant promoted role have their other mandatory primaries now. Those do not move for a
-/// stopped dependent, so a promotion elsewhere would leave it stopped.
-fn partner_nodes(board: &Board<'_>, collective: ResourceIdx) -> NodeMask {
-    let state = board.state;
-    if state.role(state.config.service(collective)) == Role::Promoted {
-        return NodeMask::default();
-    }
-
-    let unit = Unit::Promoted(collective);
-    let mut partners = BTreeSet::new();
-    for link in board.relations.dependents(unit) {
-        if board.placement.colocations[link.colocation].score == Score::INFINITY {
-            partners.extend(board.relations.supports(link.other.leader(state)));
-        }
-    }
-    // One that follows the role itself comes along.
-    partners.retain(|partner| board.relations.supports(partner.leader(state)).all(|other| other != unit));
-    let holders = partners.into_iter().flat_map(|partner| partner.holders(state));
-    NodeMask::of(holders.filter_map(|holder| lasting_node(board, holder)))
-}
-
-/// The current node of a primitive, if it and the other members of its group prefer that node to all others.
-fn lasting_node(board: &Board<'_>, primitive: ResourceIdx) -> Option<NodeIdx> {
-    let state = board.state;
-    let node = board.current_node(primitive)?;
-    let group = state.config.group_of(primitive);
-    let is_content = |member: &ResourceIdx| {
-        let scores = board.placement.tables[*member].scores_on(&board.placement.available);
-        scores.get(node).is_some_and(|score| score > Score::ZERO && score == followers::highest(&scores))
-    };
-    state.config.members(&group.unwrap_or(primitive)).iter().all(is_content).then_some(node)
 }
 
 /// A candidate with the scores of its agent and of the constraints on the promoted role.

@@ -1,10 +1,11 @@
 //! Chooses the node of a primitive that runs once.
 
 use super::capacity;
+use super::followers::Wish;
 use super::units::Unit;
 use super::{Board, ScoreReason, followers, own, primaries};
-use crate::ResourceIdx;
 use crate::node_map::NodeMask;
+use crate::{NodeIdx, ResourceIdx};
 
 pub(super) fn place(board: &mut Board<'_>, primitive: ResourceIdx) {
     let state = board.state;
@@ -54,13 +55,35 @@ pub(super) fn place(board: &mut Board<'_>, primitive: ResourceIdx) {
     let options = board.options(&table);
     board.placement.tables[primitive] = table;
 
-    // Abandoning the migration of a connection would disconnect its node, so the target wins a tie.
+    let best = board.best(primitive, &options).map(|best| break_tie(board, primitive, &options, &firm, best));
+    board.assign(primitive, best);
+}
+
+/// The node with the same score as `best`, if one has a better reason than its load. Otherwise `best`.
+fn break_tie(
+    board: &Board<'_>,
+    primitive: ResourceIdx,
+    options: &NodeMask,
+    wishes: &[Wish],
+    best: NodeIdx,
+) -> NodeIdx {
+    let state = board.state;
+    let table = &board.placement.tables[primitive];
+    let is_tied = |node: &NodeIdx| options.get(*node) && table.score(*node) == table.score(best);
+
+    // Abandoning the migration of a connection would disconnect its node.
     let migration =
         state.resource_state(primitive).partial_migration.filter(|_| state.resource(primitive).is_connection);
-    let resumed = migration.map(|migration| migration.target);
-    let score = |node| board.placement.tables[primitive].score(node);
-    let best = board.best(primitive, &options).map(|best| {
-        resumed.filter(|target| options.get(*target) && score(*target) == score(best)).unwrap_or(best)
-    });
-    board.assign(primitive, best);
+    if let Some(target) = migration.map(|migration| migration.target).filter(is_tied) {
+        return target;
+    }
+
+    // Load is no reason to take a running dependent away from its other primary.
+    let unit = Unit::Single(primitive);
+    match board.current_node(primitive).filter(is_tied) {
+        Some(current) if current != best && followers::would_strand(board, unit, wishes, current, best) => {
+            current
+        }
+        _ => best,
+    }
 }

@@ -73,12 +73,6 @@ pub(super) fn add(draft: &mut Draft<'_>) {
         }
     }
 
-    // A primary that moves to join another one stays until that has arrived, because the move is pointless if it fails.
-    for &[banned, free] in &draft.placement.separations {
-        if draft.spans.contains_key(&free) && !draft.state.has_failed(free.resource) {
-            draft.order_steps(banned, free.inverse(), Strength::Speculative);
-        }
-    }
     separate(draft);
     if draft.state.config.options.placement_strategy != PlacementStrategy::Default {
         release_capacity(draft);

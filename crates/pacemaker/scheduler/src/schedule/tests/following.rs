@@ -51,9 +51,8 @@ fn the_ban_of_a_follower_that_can_run_nowhere_causes_no_takeover() {
     assert_eq!(calls(&example.schedule()), ["stop web n1"]);
 }
 
-/// Pacemaker leaves the address behind, and stops the web server.
 #[test]
-fn the_ban_of_the_storage_moves_the_whole_stack() {
+fn the_ban_of_the_storage_does_not_move_the_address() {
     for banned in ["fs", "db-clone"] {
         // The transition may be aborted after the stop of the follower.
         for results in ["start=0@1", "start=0@1 stop=0@2"] {
@@ -66,7 +65,8 @@ fn the_ban_of_the_storage_moves_the_whole_stack() {
                 .colocate("web", "ip")
                 .colocate("web", "fs")
                 .ban(banned, "n1");
-            assert!(has(&example.schedule(), "web_start_0 n2"), "{banned} {results}");
+            let schedule = example.schedule();
+            assert!(has(&schedule, "fs_start_0 n2") && !has(&schedule, "ip_stop_0 n1"), "{banned} {results}");
         }
     }
 }
@@ -143,17 +143,11 @@ fn a_switchover_for_one_follower_does_not_strand_another() {
     }
 }
 
-/// Pacemaker moves only the banned primary, so a failure of that move must not interrupt the other one.
 #[test]
-fn a_primary_joins_another_only_after_that_has_arrived() {
-    let example = Example::job_with_two_primaries().with_promoted_db("fs", "INFINITY").ban("db-clone", "n1");
-    assert_sequence(&example.schedule(), &["fs_start_0 n2", "ip_stop_0 n1"]);
-}
-
-#[test]
-fn a_primary_with_commitments_of_its_own_does_not_join_another() {
+fn a_healthy_primary_does_not_join_another() {
     let job = || Example::job_with_two_primaries().ban("fs", "n1");
     for (name, example) in [
+        ("free", job()),
         ("promoted role", job().with_promoted_db("ip", "INFINITY")),
         ("optional colocation", job().with_promoted_db("ip", "2000")),
         ("pin", job().prefer("ip", "n1")),
@@ -166,21 +160,47 @@ fn a_primary_with_commitments_of_its_own_does_not_join_another() {
 }
 
 #[test]
-fn a_primary_does_not_join_another_on_a_node_that_their_follower_must_avoid() {
-    let example = Example::job_with_two_primaries()
-        .primitive("rival", "")
-        .started("rival", 2, 0)
-        .ban("rival", "n1")
-        .colocate_with("job", "rival", "score='-INFINITY'")
-        .ban("fs", "n1");
-    assert_eq!(calls(&example.schedule()), ["start fs n2", "stop fs n1", "stop job n1"]);
+fn a_primary_follows_its_own_preference_away_from_another() {
+    for [moved, other] in [["ip", "fs"], ["fs", "ip"]] {
+        for score in ["INFINITY", "1000"] {
+            let example = Example::job_with_two_primaries().locate(moved, "n2", &format!("score='{score}'"));
+            let schedule = example.schedule();
+            assert!(has(&schedule, &format!("{moved}_start_0 n2")), "{moved} {score}");
+            assert!(has(&schedule, "job_stop_0 n1") && !has(&schedule, &format!("{other}_stop_0 n1")));
+        }
+    }
 }
 
-/// Pacemaker stops the job. Clusters of 0.3.0 can be at rest in this state, and must stay so after an upgrade.
+/// Pacemaker spreads the primaries, and stops the job. Clusters of 0.4.0 are at rest in these states, and must stay so.
 #[test]
-fn a_pin_does_not_separate_the_primaries_of_a_running_follower() {
-    let example = Example::job_with_two_primaries().with_promoted_db("fs", "INFINITY").prefer("ip", "n2");
-    assert!(calls(&example.schedule()).is_empty());
+fn load_does_not_separate_the_primaries_of_a_running_follower() {
+    const LOOSE: &str = "resource-stickiness=0";
+    let finish = |example: Example, primary| {
+        let example = example.running("ip", LOOSE).running("job", LOOSE);
+        example.colocate("job", "ip").colocate("job", primary)
+    };
+    let fs = || Example::default().running("fs", LOOSE);
+
+    for (name, example) in [
+        ("primitive", finish(fs(), "fs")),
+        ("banned elsewhere", finish(fs(), "fs").ban("fs", "n2")),
+        ("group", finish(fs().running("nfs", LOOSE).grouped("share"), "share")),
+        ("indirect", finish(fs().running("vg", LOOSE).colocate("fs", "vg"), "fs")),
+        ("promoted role", finish(fs().with_promoted_db("fs", "INFINITY"), "fs")),
+        ("clone", finish(Example::default().cloned("fs", "clone-max=1").started("fs", 1, 0), "fs-clone")),
+    ] {
+        assert_eq!(calls(&example.schedule()), [""; 0], "{name}");
+    }
+}
+
+#[test]
+fn load_moves_a_primary_whose_follower_comes_along() {
+    let mut example = Example::default().running("other", "");
+    for id in ["ip", "web"] {
+        example = example.running(id, "resource-stickiness=0");
+    }
+    let schedule = example.colocate("web", "ip").schedule();
+    assert_eq!(calls(&schedule), ["start ip n2", "start web n2", "stop ip n1", "stop web n1"]);
 }
 
 #[test]
@@ -265,34 +285,13 @@ fn the_other_primary_of_one_follower_does_not_hold_back_another() {
             Example::default().running("ip", "").running("web", "").running("tape", meta).running("job", "");
         example.colocate("web", "ip").colocate("job", "ip").colocate("job", "tape").ban("tape", "n2")
     };
-    // The priority places the tape drive first, and 0.3.0 then leaves the cluster at rest.
-    assert!(calls(&site("priority=1").prefer("web", "n2").schedule()).is_empty());
-
-    for example in
-        [site("").ban("web", "n1"), site("priority=1").ban("web", "n1"), site("").prefer("web", "n2")]
-    {
+    let examples =
+        ["", "priority=1"].map(|meta| [site(meta).ban("web", "n1"), site(meta).prefer("web", "n2")]);
+    for example in examples.iter().flatten() {
         assert_eq!(
             calls(&example.schedule()),
             ["start ip n2", "start web n2", "stop ip n1", "stop job n1", "stop web n1"]
         );
-    }
-}
-
-#[test]
-fn a_primary_joins_another_if_all_its_dependents_can_follow() {
-    let site = |meta| {
-        Example::job_with_two_primaries()
-            .running("web", meta)
-            .colocate("web", "ip")
-            .colocate("web", "fs")
-            .ban("fs", "n1")
-    };
-    let schedule = site("").schedule();
-    assert_sequence(&schedule, &["fs_start_0 n2", "ip_stop_0 n1"]);
-    assert!(has(&schedule, "job_start_0 n2") && has(&schedule, "web_start_0 n2"));
-
-    for example in [site("maintenance=true"), site("").ban("web", "n2")] {
-        assert!(!has(&example.schedule(), "ip_stop_0 n1"));
     }
 }
 

@@ -11,7 +11,7 @@ impl Example {
         self
     }
 
-    fn locate(mut self, id: &str, node: &str, settings: &str) -> Example {
+    pub(super) fn locate(mut self, id: &str, node: &str, settings: &str) -> Example {
         self.constraints += &format!("<rsc_location id='l' rsc='{id}' node='{node}' {settings}/>");
         self
     }
@@ -312,9 +312,8 @@ fn the_ban_of_a_group_that_can_run_nowhere_causes_no_switchover() {
     assert_eq!(calls(&example.schedule()), [""; 0]);
 }
 
-/// Pacemaker promotes the first instance in both cases, and so leaves `web` stopped in the first.
 #[test]
-fn a_tied_promotion_joins_the_other_primary_of_its_dependent() {
+fn a_tied_promotion_does_not_join_the_other_primary_of_its_dependent() {
     let example = Example::default()
         .promotable("db")
         .primitive("ip", "")
@@ -323,7 +322,7 @@ fn a_tied_promotion_joins_the_other_primary_of_its_dependent() {
         .started("ip", 2, 0)
         .colocate("web", "ip")
         .colocate_with("web", "db-clone", WITH_PROMOTED);
-    assert_eq!(calls(&example.schedule()), ["promote db n2", "start web n2"]);
+    assert_eq!(calls(&example.schedule()), ["promote db n1"]);
 
     let leaving = example.prefer("ip", "n1");
     assert_eq!(calls(&leaving.schedule()), ["promote db n1", "start ip n1", "start web n1", "stop ip n2"]);
