@@ -9,6 +9,7 @@ mod query;
 pub mod record;
 mod render;
 pub mod sim;
+pub mod ties;
 pub mod what_if;
 pub mod why;
 

@@ -20,6 +20,10 @@ pub enum Remedy {
     CleanUpResource(String),
     /// Removes the constraints that a move or ban of the resource has left.
     ClearResource(String),
+    MoveResource {
+        resource: String,
+        node: String,
+    },
     /// The cause lies with this other resource.
     ExplainResource(String),
     RaiseTimeout {
@@ -133,6 +137,7 @@ impl Remedy {
             Self::SetMeta { resource, name, value } => format!("pcs resource meta {resource} {name}={value}"),
             Self::CleanUpResource(id) => format!("pcs resource cleanup {id}"),
             Self::ClearResource(id) => format!("pcs resource clear {id}"),
+            Self::MoveResource { resource, node } => format!("pcs resource move {resource} {node}"),
             Self::ExplainResource(id) => format!("relevo why {id}"),
             Self::RaiseTimeout { resource, operation, interval, timeout_s } => {
                 let interval = interval.as_ref().map(|text| format!("interval={text} ")).unwrap_or_default();
@@ -301,6 +306,7 @@ impl Remedy {
             | Self::SetMeta { resource: id, .. }
             | Self::CleanUpResource(id)
             | Self::ClearResource(id)
+            | Self::MoveResource { resource: id, .. }
             | Self::ExplainResource(id)
             | Self::ShowUtilization(id)
             | Self::RaiseTimeout { resource: id, .. }

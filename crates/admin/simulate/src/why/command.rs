@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use status::fencing::Known;
 use xml::Document;
 
+use super::diagnosis::{Diagnosis, diagnose};
 use super::{
     Answer, Outlook, Progress, Reason, ReasonKind, Roots, Step, explain, explain_all, obstacles, text,
 };
@@ -75,10 +76,11 @@ fn run(
     match &args.resource {
         Some(id) => {
             let answers = explain(&schedule, id).ok_or_else(|| unknown(&schedule, id))?;
+            let diagnoses = diagnose(&schedule, &options, &answers);
             Ok(if args.json {
-                json_of(answers, health.as_ref())
+                json_of(answers, &diagnoses, health.as_ref())
             } else {
-                note + &displaced(&schedule, Some(id)) + &long(&schedule, &answers) + &health_text
+                note + &displaced(&schedule, Some(id)) + &long(&schedule, &answers, &diagnoses) + &health_text
             })
         }
         None => {
@@ -87,7 +89,7 @@ fn run(
             let protection =
                 status::protection::observed(&schedule.state, &fencing).map(|found| format!("{found}\n"));
             Ok(if args.json {
-                json_of(answers, health.as_ref())
+                json_of(answers, &[], health.as_ref())
             } else {
                 let is_hidden =
                     |id: &str| health.as_ref().is_some_and(|it| it.hides(id.split(':').next().unwrap_or(id)));
@@ -121,14 +123,12 @@ fn unknown(schedule: &Schedule, id: &str) -> Failure {
     Failure(ExitCode::NOSUCH, format!("resource '{id}' does not exist{hint}"))
 }
 
-fn long(schedule: &Schedule, answers: &[Answer]) -> String {
-    let mut roots = Roots::new(schedule);
-    let one = |answer: &Answer| {
+fn long(schedule: &Schedule, answers: &[Answer], diagnoses: &[Diagnosis]) -> String {
+    let one = |(answer, diagnosis)| {
         let obstacle = obstacles::of_answer(schedule, answer);
-        let root = obstacle.as_ref().and_then(|reason| roots.of(reason));
-        text::answer(answer, obstacle.as_ref(), root.as_ref())
+        text::answer(answer, obstacle.as_ref(), diagnosis)
     };
-    answers.iter().map(one).collect::<Vec<_>>().join("\n")
+    answers.iter().zip(diagnoses).map(one).collect::<Vec<_>>().join("\n")
 }
 
 fn short(schedule: &Schedule, answers: impl Iterator<Item = Answer>) -> String {
@@ -181,9 +181,17 @@ fn displaced(schedule: &Schedule, id: Option<&str>) -> String {
     meant.map(|one| format!("{one}. Next: {}\n", one.remedy)).collect()
 }
 
-fn json_of(answers: impl IntoIterator<Item = Answer>, health: Option<&Health>) -> String {
-    let one = |answer: Answer| {
+/// `diagnoses` is empty, or has one for each answer.
+fn json_of(
+    answers: impl IntoIterator<Item = Answer>,
+    diagnoses: &[Diagnosis],
+    health: Option<&Health>,
+) -> String {
+    let one = |(position, answer): (usize, Answer)| {
         let mut value = answer_json(&answer);
+        if let Some(diagnosis) = diagnoses.get(position) {
+            diagnosis.extend_json(&answer, &mut value);
+        }
         if let Some(health) = health {
             let id = answer.resource.split(':').next().unwrap_or_default();
             value["health"] = json!(health.services.get(id));
@@ -191,7 +199,7 @@ fn json_of(answers: impl IntoIterator<Item = Answer>, health: Option<&Health>) -
         }
         value
     };
-    let all: Vec<Value> = answers.into_iter().map(one).collect();
+    let all: Vec<Value> = answers.into_iter().enumerate().map(one).collect();
     format!("{:#}\n", Value::Array(all))
 }
 

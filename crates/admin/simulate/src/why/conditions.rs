@@ -244,6 +244,10 @@ pub(super) fn unmanaged(state: &ClusterState, primitive: ResourceIdx) -> Reason 
     setting.reason(ReasonKind::Unmanaged, remedy)
 }
 
+pub(super) fn lacks_quorum(options: &scheduler::config::Options) -> bool {
+    !options.has_quorum && options.no_quorum_policy != scheduler::config::QuorumPolicy::Ignore
+}
+
 pub(super) fn no_quorum(freeze: bool) -> Reason {
     Reason::new(
         if freeze { "quorum freeze" } else { "no quorum" },

@@ -28,7 +28,7 @@ impl ReasonKind {
             Self::LeftOver { .. } => "left-over",
             Self::Location { .. } | Self::Check(_) => "location",
             Self::NodeHealth { .. } => "node-health",
-            Self::Colocation(_) => "colocation",
+            Self::Colocation(_) | Self::PrimariesApart(_) => "colocation",
             Self::Dependent { .. } => "dependent",
             Self::Removed => "removed",
             Self::Disabled => "disabled",

@@ -1,9 +1,9 @@
 //! Picks the one reason that best explains why a resource runs nowhere.
 
-use scheduler::config::QuorumPolicy;
-use scheduler::{ClusterState, ResourceIdx, Schedule};
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Schedule};
 use status::Remedy;
 
+use super::primaries::{Primaries, separation};
 use super::reason::{Colocation, Failure};
 use super::waits::FencingWaits;
 use super::{Answer, Place, Reason, ReasonKind, answer, conditions, primitives, target_node};
@@ -36,8 +36,9 @@ fn first_obstacle(schedule: &Schedule, answer: &Answer) -> Option<Reason> {
         }
         first => first,
     };
-    general.cloned().or_else(|| stopped_guest(schedule, answer)).or_else(|| ban(answer)).or_else(|| {
-        if !options.has_quorum && options.no_quorum_policy != QuorumPolicy::Ignore {
+    let of_nodes = || ban(answer).map(|ban| primaries_apart(schedule, answer, &ban).unwrap_or(ban));
+    general.cloned().or_else(|| stopped_guest(schedule, answer)).or_else(of_nodes).or_else(|| {
+        if conditions::lacks_quorum(options) {
             Some(conditions::no_quorum(false))
         } else if !options.symmetric && answer.nodes.iter().all(|place| place.score.is_none()) {
             Some(Reason::new("symmetric-cluster", ReasonKind::NoAllowedNode, Some(Remedy::ShowConstraints)))
@@ -45,6 +46,16 @@ fn first_obstacle(schedule: &Schedule, answer: &Answer) -> Option<Reason> {
             unusable_all(&answer.nodes)
         }
     })
+}
+
+/// Names all primaries in place of the colocation with one of them, if they are on different nodes.
+fn primaries_apart(schedule: &Schedule, answer: &Answer, ban: &Reason) -> Option<Reason> {
+    if !matches!(ban.kind, ReasonKind::Colocation(Colocation { missing: None, .. })) {
+        return None;
+    }
+    let primitive = schedule.state.config.resource_with_id(&answer.resource)?;
+    let colocations = Primaries::new(schedule).apart(primitive, None)?;
+    Some(separation(schedule, &colocations))
 }
 
 /// Whether nothing but the condition of the node keeps the resource from it.
@@ -140,6 +151,39 @@ pub(super) fn instances(state: &ClusterState, resource: ResourceIdx) -> Vec<Vec<
     all.chunk_by(|a, b| state.resource(*a).instance == state.resource(*b).instance)
         .map(<[_]>::to_vec)
         .collect()
+}
+
+/// The primitives that keep a collective from running: none if one instance runs, or else the stopped ones of the instance
+/// that comes closest.
+pub(super) fn stopped_parts(schedule: &Schedule, resource: ResourceIdx) -> Vec<ResourceIdx> {
+    let mut all = instances(&schedule.state, resource);
+    for parts in &mut all {
+        parts.retain(|part| target_node(schedule, *part).is_none());
+    }
+    if all.iter().any(Vec::is_empty) {
+        return Vec::new();
+    }
+
+    let closest = closest_to_running(schedule, resource, |_| true);
+    all.into_iter().find(|parts| parts.first().copied() == closest).unwrap_or_default()
+}
+
+/// The primitive whose scores tell why a collective is not complete on a node.
+pub(super) fn part_missing_from(
+    schedule: &Schedule,
+    resource: ResourceIdx,
+    node: NodeIdx,
+) -> Option<ResourceIdx> {
+    let placement = &schedule.placement;
+    let all = instances(&schedule.state, resource);
+    let place = |parts: &Vec<ResourceIdx>| placement.node(*parts.first()?);
+    let stopped =
+        |parts: &Vec<ResourceIdx>| parts.iter().copied().find(|it| target_node(schedule, *it).is_none());
+
+    if let Some(local) = all.iter().find(|parts| place(parts) == Some(node)) {
+        return stopped(local);
+    }
+    all.iter().min_by_key(|parts| place(parts).is_some())?.first().copied()
 }
 
 /// A primitive of the resource that is to run nowhere.

@@ -123,6 +123,8 @@ pub enum ReasonKind {
         facts: Vec<Fact>,
     },
     Colocation(Colocation),
+    /// The primaries of its mandatory colocations have no node in common.
+    PrimariesApart(Vec<PlacedPrimary>),
     /// A colocated resource would have to move too.
     Dependent {
         resource: String,
@@ -276,6 +278,15 @@ impl ReasonKind {
         }
     }
 
+    /// Whether it comes from a node attribute that an agent may set when it starts.
+    pub(super) fn depends_on_attributes(&self) -> bool {
+        match self.root() {
+            Self::NoPromotionScore | Self::Check(_) => true,
+            Self::Location { facts, .. } => facts.iter().any(|fact| fact.value.is_none()),
+            _ => false,
+        }
+    }
+
     /// Whether healthy resources have this ban too, so that it is rarely why one is stopped.
     pub(super) fn is_routine(&self) -> bool {
         matches!(
@@ -373,6 +384,10 @@ impl fmt::Display for ReasonKind {
                 write!(f, "node health ({}{separator}node-health-strategy={strategy})", join_facts(facts))
             }
             Self::Colocation(colocation) => colocation.fmt(f),
+            Self::PrimariesApart(primaries) => {
+                let each: Vec<String> = primaries.iter().map(PlacedPrimary::to_string).collect();
+                write!(f, "it needs {} on the same node", crate::what_if::list(&each))
+            }
             Self::Dependent { resource, constraint } => {
                 write!(f, "{resource} is colocated with it ({constraint}) and prefers its current node")
             }
@@ -543,6 +558,21 @@ impl fmt::Display for Fact {
             FactEffect::Satisfies(expression) => write!(f, ", so '{expression}' is true"),
             FactEffect::IsScore => write!(f, ", which is the score"),
         }
+    }
+}
+
+/// The primary of a colocation, and the nodes on which it is to have the role that its dependent needs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PlacedPrimary {
+    pub resource: String,
+    pub is_promoted: bool,
+    pub nodes: Vec<String>,
+}
+
+impl fmt::Display for PlacedPrimary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let role = if self.is_promoted { "promoted " } else { "" };
+        write!(f, "{} ({role}on {})", self.resource, self.nodes.join(", "))
     }
 }
 

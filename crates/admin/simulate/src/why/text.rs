@@ -6,8 +6,11 @@ use base::{INFINITY, Task};
 use scheduler::plan::Phase;
 use status::Remedy;
 
+use super::diagnosis::{Diagnosis, fencing_advice, further_reading};
 use super::reason::{Colocation, ColocationOrigin};
-use super::{Answer, Candidacy, NodeGroup, Outlook, Place, Progress, Reason, ReasonKind, Root, Step};
+use super::repair::Repair;
+use super::trace::{Effect, Origin};
+use super::{Answer, Candidacy, NodeGroup, Outlook, Place, Progress, Reason, ReasonKind, Step};
 
 /// Width of a score.
 const SCORE_WIDTH: usize = 9;
@@ -127,12 +130,13 @@ fn plan_in_place(answer: &Answer) -> &'static str {
     }
 }
 
-/// The whole answer. `obstacle` is why the resource cannot run anywhere, and `root` the end of its chain of dependencies.
-pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&Root>) -> String {
+/// The whole answer. `obstacle` is why the resource cannot run anywhere, and `diagnosis` what lies behind that.
+pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, diagnosis: &Diagnosis) -> String {
     let mut out = headline(answer) + "\n";
     let obstacle = obstacle.filter(|_| answer.reasons.is_empty());
     let of_actions = answer.action_reasons().into_iter().filter(|reason| Some(*reason) != obstacle);
-    for reason in answer.reasons.iter().chain(obstacle).chain(of_actions) {
+    let reasons: Vec<&Reason> = answer.reasons.iter().chain(obstacle).chain(of_actions).collect();
+    for reason in &reasons {
         let _ = writeln!(out, "  Reason: {reason}");
     }
     if let Some(Progress::WaitsForFencing { node, chain }) = &answer.progress
@@ -140,9 +144,7 @@ pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&R
     {
         let _ = writeln!(out, "  Waits for: {} → the fencing of {node}", chain.join(" → "));
     }
-    if let Some(root) = root {
-        let _ = writeln!(out, "  Root cause: {} {}: {}", root.resource, root.problem(), root.reason);
-    }
+    write_origins(&mut out, answer, &reasons, &diagnosis.origins);
     out.push_str("Scores:\n");
     for group in answer.node_groups() {
         node(&mut out, &group);
@@ -157,18 +159,67 @@ pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&R
             None => writeln!(out, "  {}: {reason}", if *chosen { "Chosen" } else { "Not chosen" }),
         };
     }
-    let mut fixes = fixes(answer);
-    if let Some(fix) = root.and_then(|root| root.reason.remedy.clone()) {
-        fixes.retain(|other| *other != fix && !matches!(other, Remedy::ExplainResource(_)));
-        fixes.insert(0, fix);
-    }
-    if !fixes.is_empty() {
-        out.push_str("To change this:\n");
-        for fix in fixes {
-            let _ = writeln!(out, "  {fix}");
-        }
+    write_repair(&mut out, answer, diagnosis.repair.as_ref());
+    for untied in &diagnosis.untied {
+        let _ = writeln!(out, "Note: {}", untied.text());
     }
     out
+}
+
+/// The origins that the reasons do not give. If no other resource is involved, the scores show them all.
+fn write_origins(out: &mut String, answer: &Answer, reasons: &[&Reason], origins: &[Origin]) {
+    let is_own = |origin: &Origin| origin.resource == cib_model::text::clone_strip(&answer.resource);
+    let names_other = reasons.iter().any(|reason| matches!(reason.remedy, Some(Remedy::ExplainResource(_))));
+    if !names_other && origins.iter().all(|origin| is_own(origin) || origin.effect == Effect::General) {
+        return;
+    }
+
+    for origin in origins.iter().filter(|origin| is_own(origin) && !reasons.contains(&&origin.reason)) {
+        let _ = writeln!(out, "  Reason: {origin}");
+    }
+    for origin in origins.iter().filter(|origin| !is_own(origin)) {
+        let _ = writeln!(out, "  Root cause: {origin}");
+    }
+}
+
+fn write_repair(out: &mut String, answer: &Answer, repair: Option<&Repair>) {
+    match repair {
+        None => write_list(out, "To change this:", &fixes(answer)),
+        Some(Repair::Needless) => {
+            out.push_str(
+                "It will start once the pending actions have succeeded and all joining nodes have joined.\n",
+            );
+            write_list(out, "To change this:", &fencing_advice(answer));
+        }
+        Some(Repair::Enough(alternatives)) => {
+            for (position, commands) in alternatives.iter().enumerate() {
+                write_list(out, if position == 0 { "To change this:" } else { "Or:" }, commands);
+            }
+        }
+        Some(Repair::Uncertain(steps)) if steps.is_empty() => out.push_str("No remedy is known.\n"),
+        Some(Repair::Uncertain(steps)) => {
+            write_list(out, "To change this:", steps);
+            out.push_str("Whether that is enough is not known, because its result cannot be simulated.\n");
+        }
+        Some(Repair::Unknown { tried, remaining }) => {
+            out.push_str("No remedy is known.\n");
+            if !tried.is_empty() {
+                write_list(out, "These commands would not be enough:", tried);
+                write_list(out, "These causes would remain:", remaining);
+            }
+            write_list(out, "To learn more:", &further_reading(remaining));
+        }
+    }
+}
+
+/// A heading and its items, or nothing without items.
+fn write_list(out: &mut String, heading: &str, items: &[impl std::fmt::Display]) {
+    if !items.is_empty() {
+        let _ = writeln!(out, "{heading}");
+    }
+    for item in items {
+        let _ = writeln!(out, "  {item}");
+    }
 }
 
 /// A note on how the scheduler breaks a tie, if there is one.
@@ -326,7 +377,8 @@ mod tests {
         let schedule =
             scheduler::schedule(xml::Document::parse(cib).unwrap(), &scheduler::Settings::default()).unwrap();
 
-        let text = super::answer(&crate::why::explain(&schedule, "db").unwrap()[0], None, None);
+        let text =
+            super::answer(&crate::why::explain(&schedule, "db").unwrap()[0], None, &Diagnosis::default());
         assert!(
             text.lines().any(|line| line.starts_with("  Cannot be promoted:") && line.contains("disk")),
             "{text}"

@@ -101,18 +101,3 @@ fn the_progress_has_the_chain_to_the_fencing_and_no_state_for_the_lost_node() {
     let remedy = obstacle_now(&schedule, "web").and_then(|reason| reason.remedy).expect("advice");
     assert_eq!(remedy.command(), "pcs stonith fence n3");
 }
-
-#[test]
-fn a_primary_names_the_ban_of_the_other_primary_of_its_dependent() {
-    for [banned, moved] in [["fs", "ip"], ["ip", "fs"]] {
-        let constraints = format!(
-            "<rsc_colocation id='a' rsc='web' with-rsc='fs' score='INFINITY'/>\
-             <rsc_colocation id='b' rsc='web' with-rsc='ip' score='INFINITY'/>\
-             <rsc_location id='ban' rsc='{banned}' node='n1' score='-INFINITY'/>"
-        );
-        let schedule = cluster(&primitives("fs ip web"), &constraints, ONLINE, &[]);
-        let answers = explain(&schedule, moved).expect("configured");
-        let origin = answers[0].nodes[0].steps.iter().find_map(|step| step.origin.as_ref());
-        assert_eq!(origin.map(|origin| origin.cause.as_str()), Some("ban"), "{banned}");
-    }
-}

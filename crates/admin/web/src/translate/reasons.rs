@@ -2,7 +2,7 @@
 
 use scheduler::Role;
 use simulate::why::reason::{
-    Colocation, ColocationOrigin, Fact, FactEffect, Failure, MissingPrimary, parenthesized,
+    Colocation, ColocationOrigin, Fact, FactEffect, Failure, MissingPrimary, PlacedPrimary, parenthesized,
 };
 use simulate::why::{NodeCondition, ReasonKind};
 
@@ -39,6 +39,15 @@ impl Translate for Fact {
 fn facts(separator: &str, facts: &[Fact]) -> String {
     let all = facts.iter().map(Fact::spanish).collect::<Vec<_>>().join("; ");
     if all.is_empty() { all } else { format!("{separator}{all}") }
+}
+
+fn primaries_apart(primaries: &[PlacedPrimary]) -> String {
+    let mut each = Vec::new();
+    for PlacedPrimary { resource, is_promoted, nodes } in primaries {
+        let role = if *is_promoted { "promovido " } else { "" };
+        each.push(format!("{resource} ({role}en {})", nodes.join(", ")));
+    }
+    format!("necesita {} en el mismo nodo", crate::Language::Spanish.list(&each))
 }
 
 fn failure(failure: Failure, nodes: &[String]) -> String {
@@ -92,6 +101,7 @@ impl Translate for ReasonKind {
             Self::Check(result) => result.spanish.clone(),
             Self::NodeHealth { strategy, facts: all } => format!("la salud del nodo (node-health-strategy={strategy}{})", facts("; ", all)),
             Self::Colocation(colocation) => colocation.spanish(),
+            Self::PrimariesApart(primaries) => primaries_apart(primaries),
             Self::Dependent { resource, constraint } => format!("{resource} tendría que moverse con él ({constraint}) y prefiere su nodo actual"),
             Self::Removed => "se ha eliminado de la configuración".into(),
             Self::Disabled => "está deshabilitado (target-role=Stopped)".into(),

@@ -110,6 +110,11 @@ impl Placement {
         &self.colocations[index]
     }
 
+    /// The configured colocations that are in force, followed by the implicit ones.
+    pub fn colocations(&self) -> impl Iterator<Item = &Colocation> {
+        self.colocations.iter()
+    }
+
     /// The start or promotion whose own ban makes a node impossible for a dependent, however many constraints lie between them.
     pub fn excluded_by(&self, state: &ClusterState, dependent: Step, node: NodeIdx) -> Option<Step> {
         self.possible.origin(Unit::of_step(state, dependent), node).map(Unit::step)

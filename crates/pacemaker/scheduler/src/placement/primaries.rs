@@ -13,7 +13,7 @@ use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 impl Placement {
     /// The primitives through which a resource has a role, one for each instance, with their sites. A dependent that `needs_all`
     /// of a group depends on its last member, unless the group is cloned.
-    pub(crate) fn providers(
+    pub fn providers(
         &self,
         state: &ClusterState,
         resource: ResourceIdx,

@@ -71,6 +71,21 @@ fn the_oracle_holds_on_random_configurations() {
     }
 }
 
+#[test]
+fn the_suggestions_of_why_start_the_stopped_services_of_the_architectures() {
+    if !test_support::has_tools(&["python3"]) {
+        return;
+    }
+
+    let status = Command::new("python3")
+        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/architectures"))
+        .args(["-B", "-m", "runner.remedies"])
+        .args([env!("CARGO_BIN_EXE_scheduler-simulate"), env!("CARGO_BIN_EXE_scheduler-why")])
+        .status()
+        .expect("Python is installed");
+    assert!(status.success());
+}
+
 /// `tests/architectures/README.md` describes the longer runs.
 #[test]
 fn no_reference_architecture_fails_over_worse_than_with_pacemaker() {
