@@ -6,6 +6,7 @@
 mod listings;
 mod options;
 mod patches;
+mod primaries;
 mod suite;
 mod transcript;
 mod upstream_calls;

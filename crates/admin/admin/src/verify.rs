@@ -68,6 +68,13 @@ impl Findings {
             self.has_warnings |= message.level == Level::Warning;
             self.lines.push(format!("{word}: {}", message.text));
         }
+
+        // Pacemaker accepts such a configuration, so the verdict stays the same.
+        if verbose > 0 {
+            for pair in simulate::ties::untied(&schedule.state.config, &schedule.constraints) {
+                self.lines.push(format!("notice: {}", pair.text()));
+            }
+        }
     }
 
     /// The verdict in one line, or `None` if there are no errors or warnings.

@@ -85,6 +85,10 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
             false,
         );
     }
+    for pair in &outlook.untied {
+        let text = pair.text();
+        add(say!(l, "{text}", "{text:#}"), false);
+    }
     if !found.is_settled {
         let text = say!(
             l,
@@ -146,6 +150,7 @@ mod tests {
             protection: None,
             left_running: Vec::new(),
             helpers: Default::default(),
+            untied: Vec::new(),
         };
         let texts = |l| effects(l, &outlook).into_iter().map(|one| one.text).collect::<Vec<_>>();
         let [moved, stopped] = &outlook.found.changes[..] else { panic!() };

@@ -41,6 +41,12 @@ pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Ch
     found.iter().map(Check::of).collect()
 }
 
+/// A warning for each pair of primaries that no colocation ties together.
+pub(super) fn untied_primaries(cib: &Document) -> Vec<String> {
+    let cluster = ClusterState::read(cib.clone(), &Settings::default());
+    simulate::ties::untied_in(&cluster).iter().map(|pair| pair.text().to_string()).collect()
+}
+
 /// The warning about the traffic that the local corosync.conf configures, unless it is silenced.
 pub(super) fn unprotected_traffic(silenced: &Silenced) -> Option<String> {
     let finding = hazards::unprotected_traffic(&live::ring()?)?;

@@ -134,6 +134,7 @@ fn run(call: &Call) -> i32 {
     let is_corosync_only = cib.is_none() && has_only_corosync();
     let mut warnings =
         cib.as_ref().map(|cib| procedures::maintenance::enabled_units(cib, &here())).unwrap_or_default();
+    warnings.extend(cib.iter().flat_map(cluster::untied_primaries));
     let mut findings: Vec<Check> = match call.has(RESOURCES) {
         true => {
             let (findings, changes) = resources::before_migration();

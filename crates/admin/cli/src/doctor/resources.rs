@@ -37,7 +37,8 @@ pub(super) fn before_migration() -> (Vec<Check>, Vec<String>) {
     if is_local {
         cib = super::cluster::cib().0;
     }
-    let mut changes = cib.map(|cib| preview(&cib, &mut findings)).unwrap_or_default();
+    let mut changes = cib.as_ref().map(|cib| preview(cib, &mut findings)).unwrap_or_default();
+    changes.extend(cib.iter().flat_map(super::cluster::untied_primaries));
     // The check below reports a file that cannot be read.
     if is_local && let Ok(file) = corosync_conf::File::read(CONFIGURATION) {
         changes.extend(super::readings::differences(&file, &admin::Paths::default().corosync_authkey));

@@ -63,7 +63,7 @@ fn run(mut args: Args, programs: &Programs<'_>) -> Result<String, Failure> {
     Ok(if args.json { json_of(&outlook) } else { text::answer(&commands, &outlook) })
 }
 
-fn json_of(Outlook { scenario, found, protection, left_running, .. }: &Outlook) -> String {
+fn json_of(Outlook { scenario, found, protection, left_running, untied, .. }: &Outlook) -> String {
     let changes = found.changes.iter().map(|change| {
         json!({
             "resource": change.resource,
@@ -82,6 +82,7 @@ fn json_of(Outlook { scenario, found, protection, left_running, .. }: &Outlook) 
         "protection": protection.as_ref().map(ToString::to_string),
         "changes": changes.collect::<Vec<Value>>(),
         "left_running": left_running.iter().map(|(id, node)| json!({ "resource": id, "node": node })).collect::<Value>(),
+        "untied": untied.iter().map(|it| json!({ "text": it.text().to_string(), "fix": it.command() })).collect::<Value>(),
         "settled": found.is_settled,
     });
     format!("{answer:#}\n")

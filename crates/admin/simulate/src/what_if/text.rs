@@ -105,6 +105,9 @@ pub(super) fn lines(outlook: &Outlook) -> Vec<String> {
     } else if changes.is_empty() {
         line("No services are affected.".to_string());
     }
+    for pair in &outlook.untied {
+        line(format!("Warning: {}", pair.text()));
+    }
     if !found.is_settled {
         line("The cluster does not stabilize: it keeps moving resources.".to_string());
     }

@@ -14,6 +14,7 @@ use super::{
     Change, Error, Injections, Kind, LiveQuorum, Passing, Prediction, Scenario, at_rest, keeps_quorum,
     node_named, places, play, predict_after, primitive_states, resource_named, text,
 };
+use crate::ties::{self, Untied};
 
 #[derive(Debug)]
 pub struct Trial {
@@ -37,6 +38,8 @@ pub struct Outlook {
     pub left_running: Vec<(String, String)>,
     /// The primitives that only support a virtual IP.
     pub helpers: BTreeSet<String>,
+    /// The pairs of primaries that the change leaves untied, or whose dependent it stops by separating them.
+    pub untied: Vec<Untied>,
 }
 
 impl Outlook {
@@ -273,6 +276,8 @@ impl Trial {
         let protection = lacking(&self.cluster())
             .filter(|lacks| !scenario.lost.is_empty() || was_lacking.as_ref() != Some(lacks));
         let helpers = &vip::helpers(&self.before) | &vip::helpers(&self.state);
+        let were_untied = ties::untied_in(&ClusterState::read(self.before.clone(), &self.options));
+        let mut untied = ties::untied_in(&self.cluster());
         let mut found = predict_after(
             self.passing,
             &self.before,
@@ -284,6 +289,9 @@ impl Trial {
         found.fenced.splice(0..0, self.fenced);
         let is_left = |resource: &String| self.left_running.iter().any(|(left, _)| left == resource);
         found.changes.retain(|change| !(change.kind == Kind::Stop && is_left(&change.resource)));
-        Ok(Outlook { scenario, found, protection, left_running: self.left_running, helpers })
+
+        let obstacles = || found.changes.iter().filter_map(|change| change.obstacle.as_ref());
+        untied.retain(|pair| !were_untied.contains(pair) || obstacles().any(|it| pair.explains(&it.kind)));
+        Ok(Outlook { scenario, found, protection, left_running: self.left_running, helpers, untied })
     }
 }

@@ -5,6 +5,7 @@ mod large;
 mod properties;
 mod questions;
 mod shrunk_bundle;
+mod ties;
 mod unusual;
 mod what_if;
 mod why;
