@@ -14,8 +14,7 @@ use xml::Document;
 
 use super::edit::{Edit, EditReport};
 use super::keepalived::{self, Control};
-use super::plan::failure_on_all;
-use super::survey::{self, Question};
+use super::survey::{self, Question, failure_on_all};
 use super::{Plan, Request, SETTLE, Step, fast, new_cluster};
 
 /// How long a service that has just started may take to pass its check.

@@ -1,10 +1,16 @@
-//! Finds the administrator's edits of a legacy virtual IP that its conversion would discard.
+//! `relevo vip convert`: gives legacy virtual IPs the present layout, unless that would discard the administrator's edits.
 
 use std::collections::BTreeSet;
 
-use admin::{Report, Reports, reports};
+use admin::{Env, Error, Report, Reports, reports};
 use cib_model::constraint::Constraint;
-use cib_model::vip::{Level, Part, VirtualIp};
+use cib_model::vip::{self, Level, Part, VirtualIp};
+
+use super::judge::{self, Predecessor};
+use super::plan::{Insertions, Planner, Variant};
+use super::request::is_gateway;
+use super::site::Site;
+use super::{Plan, Request, fast};
 
 reports! {
     enum ConversionReport {
@@ -18,6 +24,45 @@ reports! {
         Renamed { check: String, name: String } = Other(
             "{check} sets the node attribute {name}, which the conversion would rename to {check}. Change the rules that read it"
         ),
+    }
+}
+
+/// Plans to give all virtual IPs of the legacy layout the present one.
+///
+/// # Errors
+/// As [`crate::plan()`].
+pub fn plan_conversion(env: &mut Env<'_>) -> Result<Plan, Error> {
+    let mut planner = Planner::new(Site::find(env, &[])?);
+    let mut legacy = vip::all(&planner.site.cib);
+    legacy.retain(|vip| vip.is_legacy);
+    env.settle(Reports(legacy.iter().flat_map(|vip| lost_edits(vip).0).collect()))?;
+
+    let requests: Vec<_> = legacy.iter().map(Request::of).collect();
+    for mut request in requests {
+        // The administrator may have ended the fast token timeout by hand.
+        request.is_fast &= fast::is_in_effect(planner.site.conf.as_ref());
+        // The gateway check stays as it is, and may have names or several hosts, which the option does not take.
+        request.gateway = request.gateway.filter(|hosts| is_gateway(hosts));
+
+        let candidate = planner.survey(env, request.wanted()?)?;
+        env.settle(judge::problems(&candidate, &Predecessor::default()))?;
+        planner.place(env, &candidate, Variant { is_conversion: true, ..Variant::default() })?;
+    }
+
+    note_unconverted(&mut planner);
+    Ok(planner.finish(Insertions::default()))
+}
+
+/// Names what a new virtual IP would get, but a conversion leaves alone because it restarts nothing.
+fn note_unconverted(planner: &mut Planner) {
+    for vip in vip::all(&planner.site.cib).iter().filter(|vip| planner.ids.iter().any(|id| id == vip.id)) {
+        for (resource, ip) in vip.addresses() {
+            if ip.is_ipv6() && resource.parameter("preferred_lft").is_none() {
+                planner.notes.push(format!(
+                    "Outgoing connections may still use {ip} as their source. This ends that, and restarts the address: \
+                     pcs resource update {} preferred_lft=0", resource.id()));
+            }
+        }
     }
 }
 
@@ -55,7 +100,7 @@ fn is_unedited(vip: &VirtualIp<'_>, constraint: Constraint<'_>) -> bool {
 }
 
 /// All of them are forceable.
-pub(super) fn lost_edits(vip: &VirtualIp<'_>) -> Reports {
+fn lost_edits(vip: &VirtualIp<'_>) -> Reports {
     let constraints = vip.constraints();
     let mut lost = Vec::new();
     for constraint in constraints.iter().filter(|one| !is_unedited(vip, **one)) {

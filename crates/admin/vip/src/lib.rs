@@ -10,13 +10,17 @@ mod apply;
 mod conversion;
 mod edit;
 mod fast;
+mod judge;
 pub mod keepalived;
 mod layout;
 pub mod legacy_survey;
 mod manage;
 mod new_cluster;
+mod notes;
+mod place;
 mod plan;
 mod request;
+mod site;
 mod step;
 pub mod survey;
 #[cfg(test)]
@@ -24,8 +28,9 @@ mod tests;
 
 pub use agents::vip_notify::Role;
 pub use apply::{Detail, apply};
+pub use conversion::plan_conversion;
 pub use manage::{VirtualIp, list, move_to, remove};
-pub use plan::{Plan, plan, plan_conversion};
+pub use plan::{Plan, plan};
 pub use request::{CheckOptions, Millis, Request};
 pub use step::Step;
 

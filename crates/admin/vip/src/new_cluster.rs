@@ -11,7 +11,7 @@ use cib_model::resource::Resource;
 use cib_model::{properties, status};
 use xml::Document;
 
-use super::plan::PlanReport;
+use super::site::SiteReport;
 use super::survey::Survey;
 use super::{Step, pairs};
 
@@ -193,7 +193,7 @@ fn check_networks(
 pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey)]) -> Result<Step, Error> {
     let Some((local, _)) = surveys.iter().find(|(_, survey)| survey.host_name == remote::ssh::host_name())
     else {
-        return Err(Error::failed(PlanReport::NoCluster));
+        return Err(Error::failed(SiteReport::NoCluster));
     };
 
     let links = links(hosts, local, surveys);

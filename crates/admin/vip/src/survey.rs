@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use admin::remote::{Body, Host};
-use admin::{Env, Error, Paths, procedure};
+use admin::{Env, Error, Paths, procedure, reports};
 use agents::command_line::CommandLine;
 use agents::healthcheck::{Check, DEFAULT_TIMEOUT_MS, own_addresses};
 use agents::installed::Installed;
@@ -17,11 +17,19 @@ use sys::rtnl::{self, Link, Rtnl};
 
 use super::Request;
 use super::keepalived::{Control, daemon};
-use super::plan::PlanReport;
 use super::request::{Address, Wanted};
 
 /// The pcsd call that answers a [`Question`], given as `data_json`.
 pub const CALL: &str = "relevo_vip_node";
+
+reports! {
+    pub(super) enum SurveyReport {
+        OnNode { node: String, problem: String } = Other("{node}: {problem}"),
+    }
+}
+
+/// Each with the name of its node.
+pub(super) type Surveys = Vec<(String, Survey)>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Question {
@@ -65,10 +73,21 @@ pub(super) fn ask<T: serde::de::DeserializeOwned>(
     {
         match answer {
             Ok(answer) => answers.push((node, answer)),
-            Err(problem) => return Err(Error::failed(PlanReport::OnNode { node, problem })),
+            Err(problem) => return Err(Error::failed(SurveyReport::OnNode { node, problem })),
         }
     }
     Ok(answers)
+}
+
+pub(super) fn failures(surveys: &Surveys, check: usize) -> Vec<&Problem> {
+    let problems = surveys.iter().flat_map(|(_, survey)| &survey.problems);
+    problems.filter(|problem| matches!(problem, Problem::Check { index, .. } if *index == check)).collect()
+}
+
+/// The failure of a check on the first node, if it fails on all of them.
+pub(super) fn failure_on_all(surveys: &Surveys, check: usize) -> Option<&Problem> {
+    let found = failures(surveys, check);
+    found.first().copied().filter(|_| found.len() == surveys.len())
 }
 
 /// Where a host would put an address.

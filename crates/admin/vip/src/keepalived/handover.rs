@@ -11,7 +11,7 @@ use xml::Document;
 
 use super::Control;
 use super::daemon::Inspection;
-use crate::plan::PlanReport;
+use super::succession::SuccessionReport;
 use crate::survey::{self, Question};
 
 /// Long enough for an election of VRRP, and for a check to recover after a notify script has started its service.
@@ -118,7 +118,7 @@ pub(crate) fn verify_holders(env: &mut Env<'_>, nodes: &[String], holders: &[Hol
     procedure::verify(env, &goal, |env| {
         let cib = env.load()?;
         if let Some(node) = nodes.iter().find(|node| !status::is_member(&cib, node)) {
-            return Err(Error::failed(PlanReport::NotMember { node: node.clone() }).into());
+            return Err(Error::failed(SuccessionReport::NotMember { node: node.clone() }).into());
         }
 
         let found = inspect(env, nodes)?;

@@ -8,9 +8,10 @@ use admin::cluster::conf;
 use admin::{Env, Error, Report, Reports, reports};
 
 use super::daemon::Inspection;
+use super::succession::Succession;
 use super::{Service, Translation, weights};
-use crate::plan::{self, Planner};
 use crate::request::Address;
+use crate::site::{self, Site};
 use crate::survey::{self, Question};
 use crate::{Plan, Request, Role, Step};
 
@@ -177,7 +178,7 @@ impl Takeover {
         translation: &Translation,
         nodes: &[String],
     ) -> Result<Takeover, Error> {
-        let hosts = plan::hosts(env, nodes, conf::find(env.paths)?.as_ref())?;
+        let hosts = site::hosts(env, nodes, conf::find(env.paths)?.as_ref())?;
         let question = Question::InspectKeepalived(std::path::absolute(file).unwrap_or(file.into()));
         let found: Vec<(String, Inspection)> = survey::ask(env, &hosts, &question)?;
 
@@ -241,17 +242,13 @@ impl Takeover {
             );
         }
 
-        let mut planner = Planner::new(env, &self.nodes)?;
-        planner.take_over(
-            held,
-            stops,
-            self.nodes_where(|found| found.is_enabled).map(Step::DisableKeepalived),
-        )?;
+        let mut succession = Succession::new(Site::find(env, &self.nodes)?, held, stops)?;
         for request in &self.requests {
-            planner.add(env, request)?;
+            succession.add(env, request)?;
         }
 
-        let mut plan = planner.finish();
+        let mut plan =
+            succession.finish(self.nodes_where(|found| found.is_enabled).map(Step::DisableKeepalived));
         if runs_stop_script {
             plan.notes.push("keepalived runs its stop scripts when it ends. After them, each node runs the script for its role. \
                              If a stop script stops a service that no other script starts, remove it and reload keepalived first.".into());

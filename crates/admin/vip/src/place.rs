@@ -1,0 +1,68 @@
+//! Completes the addresses of a request with what the nodes have reported.
+
+use admin::{Error, reports};
+
+use super::layout::Placed;
+use super::plan::Candidate;
+use super::request::Address;
+
+reports! {
+    enum PlaceReport {
+        PrefixesDiffer { ip: String } = Other("The network of {ip} has different prefix lengths on the nodes; give one as {ip}/PREFIX"),
+    }
+}
+
+/// In the order of the request. `node_count` includes the nodes that were not surveyed.
+pub(super) fn addresses(candidate: &Candidate<'_>, node_count: usize) -> Result<Vec<Placed>, Error> {
+    let given = candidate.wanted.addresses.iter().enumerate();
+    given.map(|(index, address)| place(address, index, candidate, node_count)).collect()
+}
+
+/// Fills in what the user has not given: from the configured address, which then need not restart, or from the nodes.
+fn place(
+    given: &Address,
+    index: usize,
+    candidate: &Candidate<'_>,
+    node_count: usize,
+) -> Result<Placed, Error> {
+    let surveys = &candidate.surveys;
+    let existing = candidate.existing();
+    let existing = existing.as_ref();
+    let found: Vec<_> = surveys.iter().filter_map(|(_, survey)| survey.places.get(index)?.as_ref()).collect();
+    let is_complete = found.len() == node_count;
+    let configured = existing.and_then(|vip| vip.addresses().find(|(_, ip)| *ip == given.ip));
+    let configured = configured.map(|(resource, ip)| Address::of(resource, ip));
+    let mut address = given.clone();
+
+    if let Some(configured) = &configured {
+        address.prefix = address.prefix.or(configured.prefix);
+        // An interface that has been renamed, or a new node with another name for it, ends the common name.
+        let is_valid = |name: &String| found.iter().all(|place| place.interface == *name);
+        address.interface = address.interface.or(configured.interface.clone().filter(is_valid));
+    } else if let Some(first) = found.first() {
+        if found.iter().any(|place| place.prefix != first.prefix) {
+            return Err(Error::failed(PlaceReport::PrefixesDiffer { ip: given.ip.to_string() }));
+        }
+        address.prefix = Some(first.prefix);
+        if is_complete && found.iter().all(|place| place.interface == first.interface) {
+            address.interface = Some(first.interface.clone());
+        }
+    }
+
+    // A node that has lost its own address just now must not end the check for that.
+    let is_unmoved = configured.is_some_and(|configured| configured.interface == address.interface);
+    let is_listed = |parameter, word: &str| {
+        let lists = existing
+            .iter()
+            .flat_map(|vip| &vip.checks)
+            .filter_map(|check| check.resource.parameter(parameter));
+        is_unmoved && lists.flat_map(str::split_whitespace).any(|own| own == word)
+    };
+    Ok(Placed {
+        is_configured: found.iter().all(|place| !place.interface_addresses.is_empty())
+            || address.interface.as_deref().is_some_and(|name| is_listed("configured", name)),
+        is_in_network: found.iter().all(|place| place.own_address.is_some())
+            || is_listed("network", &given.ip.to_string()),
+        address,
+    })
+}

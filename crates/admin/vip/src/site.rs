@@ -1,0 +1,104 @@
+//! The cluster in which a virtual IP is to run, as it is before the plan.
+
+use admin::cluster::conf::{self, Nameless};
+use admin::remote::{self, Host};
+use admin::{Env, Error, host, property, reports};
+use corosync_conf::Section;
+use scheduler::{ClusterState, Settings};
+use status::protection::Verdict;
+use xml::Document;
+
+use super::manage::{self, node_named};
+use super::{Step, new_cluster};
+
+reports! {
+    pub(super) enum SiteReport {
+        NoCluster = Other("This host is in no cluster. To create one, name its nodes, including this host, with --nodes"),
+        OtherNodes { members: String } = Other(
+            "This host is already in a cluster of {members}; omit --nodes to add the address to it. To add a node, use 'pcs cluster node add'"
+        ),
+        Offline { node: String } = Other("{node} is offline and was not inspected. It needs this release of Relevo, and the same services"),
+        NoDevices = Other(
+            "Fencing is enabled but there is no fence device, so no resource can start. Set it up with 'relevo protect', or \
+             accept the risk with 'pcs property set stonith-enabled=false'"
+        ),
+    }
+}
+
+pub(super) struct Site {
+    /// `None` if the cluster has yet to be created.
+    pub conf: Option<Section>,
+    pub cib: Document,
+    pub nodes: Vec<String>,
+    /// The nodes that are not offline.
+    pub hosts: Vec<Host>,
+    pub has_fencing: bool,
+    /// What the cluster itself needs before a virtual IP is configured.
+    pub steps: Vec<Step>,
+}
+
+impl Site {
+    /// The cluster of this host, or else the one that `nodes` are to form.
+    pub fn find(env: &mut Env<'_>, nodes: &[String]) -> Result<Site, Error> {
+        env.need_live()?;
+        remote::require_cluster_scope(env)?;
+        let conf = env.paths.has_cluster().then(|| conf::read(env.paths)).transpose()?;
+        let hosts = hosts(env, nodes, conf.as_ref())?;
+
+        let mut site = Site {
+            conf,
+            cib: cib::empty_cib(),
+            nodes: remote::names(&hosts),
+            hosts,
+            has_fencing: false,
+            steps: Vec::new(),
+        };
+        let Some(conf) = &site.conf else { return Ok(site) };
+
+        let loaded = env.load();
+        let is_own = !nodes.is_empty() && conf.cluster_name() == Some(new_cluster::NAME);
+        if is_own && new_cluster::is_unfinished(env, loaded.as_ref().ok()) {
+            site.steps = vec![Step::StartCluster, Step::DisableFencing];
+        } else {
+            site.cib = loaded?;
+            site.check_cluster(env)?;
+        }
+        Ok(site)
+    }
+
+    fn check_cluster(&mut self, env: &mut Env<'_>) -> Result<(), Error> {
+        manage::require_no_maintenance(&self.cib)?;
+        self.has_fencing = property::in_effect(&self.cib).is_on("fencing-enabled");
+        let protection = status::protection(&ClusterState::read(self.cib.clone(), &Settings::default()));
+        if self.has_fencing && protection.is_some_and(|found| found.verdict == Verdict::NoDevices) {
+            return Err(Error::failed(SiteReport::NoDevices));
+        }
+
+        // While the cluster is forming, no node is a member yet.
+        let is_member = |name: &str| cib_model::status::is_member(&self.cib, name);
+        if self.nodes.iter().any(|name| is_member(name)) {
+            for host in self.hosts.extract_if(.., |host| !is_member(&host.name)) {
+                env.warn(SiteReport::Offline { node: host.name });
+            }
+        }
+        Ok(())
+    }
+}
+
+/// All nodes of the cluster, or of the one to create.
+pub(super) fn hosts(env: &mut Env<'_>, nodes: &[String], conf: Option<&Section>) -> Result<Vec<Host>, Error> {
+    let Some(conf) = conf else {
+        if nodes.is_empty() {
+            return Err(Error::failed(SiteReport::NoCluster));
+        }
+        return host::find_all(env.paths, nodes);
+    };
+
+    let members = conf.node_labels();
+    let named: Vec<String> = nodes.iter().filter_map(|name| node_named(&members, name).ok()).collect();
+    let is_same = nodes.len() == members.len() && members.iter().all(|name| named.contains(name));
+    if !nodes.is_empty() && !is_same {
+        return Err(Error::failed(SiteReport::OtherNodes { members: members.join(", ") }));
+    }
+    conf::hosts(env, conf, Nameless::Refused)
+}
