@@ -9,7 +9,7 @@ use pcs::report::{Failure, Outcome};
 use pcs::standalone;
 use serde_json::json;
 use vip::keepalived::{self, Takeover};
-use vip::{CheckOptions, Detail, Plan, Request, Role};
+use vip::{CheckOptions, Detail, Plan, QuorumRule, Request, Role};
 
 use crate::call::UsageError;
 use crate::definition::{Command, Form, JSON, Opt, YES};
@@ -61,6 +61,9 @@ const PREFER: Opt = Opt::single("prefer", "NODE", "Return to this node whenever 
 const ID: Opt = Opt::single("id", "ID", "The id of the resource (default: vip)");
 const FAST: Opt =
     Opt::flag("fast", "Use the shortest timeouts; a node that is silent for 225 ms counts as failed");
+const QUORUM: Opt = Opt::flag("quorum", "Serve only where a majority of the nodes is in contact");
+const NO_QUORUM: Opt =
+    Opt::flag("no-quorum", "Serve while any node runs (default for a new address without fencing)");
 const FORCE: Opt =
     Opt::flag("force", "Continue despite a failing check, an address in use, or a refused directive");
 const DRY_RUN: Opt = Opt::flag("dry-run", "Only run the checks and print the commands");
@@ -111,6 +114,8 @@ pub(crate) const COMMAND: Command = Command {
                 PREFER_DELAY,
                 ID,
                 FAST,
+                QUORUM,
+                NO_QUORUM,
                 FORCE,
                 DRY_RUN,
                 VERBOSE,
@@ -206,6 +211,15 @@ fn nodes(call: &Call) -> Result<Vec<String>, UsageError> {
         return Err("--nodes takes host names separated by commas".into());
     }
     Ok(nodes)
+}
+
+fn quorum_rule(call: &Call) -> Result<Option<QuorumRule>, UsageError> {
+    match (call.has(QUORUM), call.has(NO_QUORUM)) {
+        (true, true) => Err("give either --quorum or --no-quorum".into()),
+        (true, false) => Ok(Some(QuorumRule::Majority)),
+        (false, true) => Ok(Some(QuorumRule::AnyNode)),
+        (false, false) => Ok(None),
+    }
 }
 
 fn has_check_options(part: &Call) -> bool {
@@ -308,6 +322,7 @@ fn run_add(call: &Call) -> Exit {
         prefer: call.value(PREFER),
         prefer_delay: call.parsed(PREFER_DELAY)?,
         is_fast: call.has(FAST),
+        quorum: quorum_rule(call)?,
     };
     run(|context| {
         match binding {

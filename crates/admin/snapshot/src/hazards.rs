@@ -1,13 +1,16 @@
 //! Settings of Corosync, SBD, the quorum device and DLM that look harmless until a node fails.
 
+use std::collections::BTreeSet;
+
 use base::{Text, text};
 use cib_model::ClusterOptions;
 use cib_model::renamed::Conflict;
 use cib_model::resource::{Kind, Resource};
-use cib_model::vip::Part;
+use cib_model::vip::{self, Part, VirtualIp};
 use fencer::lint::Fix;
 use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
 use scheduler::ClusterState;
+use scheduler::config::QuorumPolicy;
 use status::Remedy;
 
 use crate::ring_settings::{VIP_CONSENSUS, VIP_DEADTIME};
@@ -82,7 +85,27 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
         found.push(hazard(summary, Remedy::Protect));
     }
     found.extend(ring.and_then(|ring| vip_settings(cluster, ring)));
+    found.extend(unfenced_addresses(cluster));
     found
+}
+
+/// Virtual IPs that have kept the rule of an unfenced cluster.
+fn unfenced_addresses(cluster: &ClusterState) -> Option<Finding> {
+    if !cluster.config.options.fencing_enabled {
+        return None;
+    }
+    let parts = vip::parts_without_quorum(&cluster.config.cib);
+    let owners = BTreeSet::from_iter(parts.filter_map(|part| part.meta(vip::OWNER)));
+    if owners.is_empty() {
+        return None;
+    }
+
+    let ids = Vec::from_iter(owners).join(", ");
+    let summary = text!(
+        "With requires=nothing, a virtual IP ({ids}) waits neither for quorum nor for fencing, so it can run on two nodes",
+        "Con requires=nothing, una IP virtual ({ids}) no espera al quórum ni al fencing, y puede ejecutarse en dos nodos"
+    );
+    Some(hazard(summary, Remedy::Protect))
 }
 
 /// The timeouts of `relevo vip` in a cluster that has more at stake than addresses.
@@ -108,16 +131,28 @@ fn vip_settings(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> 
     Some(hazard(summary, Remedy::Protect))
 }
 
+/// The virtual IPs of an unfenced cluster that a single node would not serve, although nobody has asked for that.
+pub fn addresses_bound_to_quorum<'a>(cluster: &'a ClusterState, ring: &RingSettings) -> Vec<VirtualIp<'a>> {
+    let options = &cluster.config.options;
+    let is_quorate_alone = ring.nodes < 2 || ring.is_two_node && ring.skips_wait_for_all;
+    if options.fencing_enabled || options.no_quorum_policy == QuorumPolicy::Ignore || is_quorate_alone {
+        return Vec::new();
+    }
+
+    let mut all = vip::all(&cluster.config.cib);
+    all.retain(|vip| vip.needs_quorum() && !vip.has_chosen_quorum());
+    all
+}
+
 /// A pair that has nothing to lose by starting alone, but whose addresses stay down if only one node returns after a power cut.
 pub(crate) fn waits_needlessly(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> {
-    let cib = &cluster.config.cib;
-    let waits = ring.is_two_node && !ring.skips_wait_for_all && !cluster.config.options.fencing_enabled;
+    let waits = ring.is_two_node && !addresses_bound_to_quorum(cluster, ring).is_empty();
     let summary = text!(
         "With wait_for_all, a node that boots while its peer is down does not take the virtual IPs",
         "Con wait_for_all, un nodo que arranca mientras el otro está caído no toma las IP virtuales"
     );
-    (waits && !cib_model::vip::all(cib).is_empty() && !Resource::all(cib).any(may_hold_data))
-        .then(|| Finding::notice(Code::WaitForAll, "", summary, Remedy::SkipWaitForAll))
+    (waits && !Resource::all(&cluster.config.cib).any(may_hold_data))
+        .then(|| Finding::notice(Code::WaitForAll, "", summary, Remedy::ServeWithoutQuorum))
 }
 
 /// Corosync traffic that is not authenticated, so that any host on the network can pose as a node.
@@ -448,6 +483,15 @@ mod tests {
             "<clone id='c'><primitive id='dlm' class='ocf' provider='pacemaker' type='controld'/></clone>";
         assert_eq!(hazards("", dlm, "", &[]), []);
         assert_are(&hazards("stonith-enabled=false", dlm, "", &[]), &["dlm runs DLM"]);
+    }
+
+    #[test]
+    fn an_address_that_needs_no_quorum_is_a_hazard_only_with_fencing() {
+        let address = "<primitive id='vip' class='ocf' provider='heartbeat' type='IPaddr2'><meta_attributes id='m'>\
+            <nvpair id='a' name='relevo-vip' value='vip'/><nvpair id='b' name='requires' value='nothing'/>\
+            </meta_attributes></primitive>";
+        assert_eq!(hazards("stonith-enabled=false", address, "", &[]), []);
+        assert_are(&hazards("", address, "", &[]), &["With requires=nothing, a virtual IP (vip)"]);
     }
 
     #[test]

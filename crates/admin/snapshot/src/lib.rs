@@ -61,6 +61,9 @@ pub struct Snapshot {
     /// The DC, if one has been elected.
     pub dc: Option<String>,
     pub has_quorum: bool,
+    /// See [`health::serves_without_quorum`].
+    #[serde(skip)]
+    pub serves_without_quorum: bool,
     /// `None` if Corosync was not queried.
     pub votes: Option<Votes>,
     /// Whether `maintenance-mode` is set.
@@ -279,6 +282,11 @@ impl Snapshot {
         self.find(cluster, schedule, &trials, outside);
     }
 
+    /// Whether this partition is without a quorum that its resources may need.
+    pub fn lacks_quorum(&self) -> bool {
+        !self.has_quorum && !self.serves_without_quorum
+    }
+
     /// Everything but the health, the reasons and the findings.
     fn read(cib: &Document, cluster: &ClusterState, outside: &Outside) -> Snapshot {
         let fencing = secrets::masked_history(outside.fencing.clone(), cib);
@@ -300,6 +308,7 @@ impl Snapshot {
             // ACLs may hide `have-quorum`.
             has_quorum: (cluster.config.options.has_quorum || root.attr("have-quorum").is_none())
                 && outside.votes.is_none_or(|votes| votes.is_quorate),
+            serves_without_quorum: health::serves_without_quorum(cluster),
             votes: outside.votes,
             is_maintenance: cluster.config.options.maintenance_mode,
             is_fencing_off: !cluster.config.options.fencing_enabled,

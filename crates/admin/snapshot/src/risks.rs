@@ -26,7 +26,7 @@ const TIMEOUT_MS: u64 = 20_000;
 pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, trials: &Trials<'_>) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut missing_agents = missing_agents::all(snapshot, cib.root_element());
-    if !snapshot.is_maintenance && snapshot.has_quorum {
+    if !snapshot.is_maintenance && !snapshot.lacks_quorum() {
         found.extend(quorum(snapshot));
         found.extend(snapshot.health.has_unknown_failover().then(unchecked_failover));
         found.extend(failover_risks(snapshot, cib, trials, &mut missing_agents));
@@ -38,7 +38,7 @@ pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, trials: &Trials<'_>)
 
 /// Warns if the loss of one more node would cost quorum.
 fn quorum(snapshot: &Snapshot) -> Option<Finding> {
-    let votes = snapshot.votes.filter(|votes| !votes.can_shrink)?;
+    let votes = snapshot.votes.filter(|votes| !votes.can_shrink && !snapshot.serves_without_quorum)?;
     let there: Vec<_> =
         snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member && node.state.is_there()).collect();
     let needed = |votes_of: u32| votes.present.saturating_sub(votes_of) < votes.quorum;

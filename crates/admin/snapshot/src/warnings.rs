@@ -29,7 +29,7 @@ const NOTIFICATION_AGE_MAX_S: i64 = 86_400;
 
 pub(crate) fn quorum(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
     let mut found = Vec::new();
-    if snapshot.votes.is_some_and(|votes| votes.waits_for_all) {
+    if snapshot.lacks_quorum() && snapshot.votes.is_some_and(|votes| votes.waits_for_all) {
         let summary = text!(
             "No resources start until all nodes have joined at least once (wait_for_all). If they are running, \
              check the firewall (UDP port 5405) and corosync-cfgtool -s",
@@ -37,7 +37,7 @@ pub(crate) fn quorum(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
              en marcha, revise el cortafuegos (puerto UDP 5405) y corosync-cfgtool -s"
         );
         found.push(Finding::serious(Code::NoQuorum, "", summary, Remedy::UnblockQuorum));
-    } else if !snapshot.has_quorum {
+    } else if snapshot.lacks_quorum() {
         let summary = text!(
             "This partition has no quorum: resources that require quorum cannot run",
             "Esta partición no tiene quórum: los recursos que lo requieren están detenidos"

@@ -116,7 +116,8 @@ pub enum Remedy {
     /// For a resource that keeps failing.
     ShowEvents(String),
     ShowQuorumDevice,
-    SkipWaitForAll,
+    /// For the virtual IPs that need quorum.
+    ServeWithoutQuorum,
     EncryptTraffic,
     /// The other transports cannot encrypt.
     SwitchToKnet,
@@ -201,7 +202,7 @@ impl Remedy {
             Self::ShowEvents(id) => format!("relevo events {id}"),
             Self::Manual(advice) => advice.to_string(),
             Self::ShowQuorumDevice => "pcs quorum device status".into(),
-            Self::SkipWaitForAll => "pcs quorum update wait_for_all=0".into(),
+            Self::ServeWithoutQuorum => "relevo vip config".into(),
             Self::EncryptTraffic => "pcs cluster config update crypto cipher=aes256 hash=sha256".into(),
             Self::SwitchToKnet => "man corosync.conf".into(),
             Self::Verify => "crm_verify -LV".into(),
@@ -238,9 +239,11 @@ impl Remedy {
                 "on that node; then reconnect the disk",
                 "en ese nodo; después vuelva a conectar el disco"
             ),
-            Self::SetUpSbdDisks { .. } | Self::SkipWaitForAll => {
-                text!("while the cluster is stopped", "con el clúster detenido")
-            }
+            Self::SetUpSbdDisks { .. } => text!("while the cluster is stopped", "con el clúster detenido"),
+            Self::ServeWithoutQuorum => text!(
+                "then repeat each command that it prints, with --no-quorum",
+                "después repita cada orden que muestra, con --no-quorum"
+            ),
             Self::EncryptTraffic => text!(
                 "if the nodes have no common key, first run: pcs cluster authkey corosync",
                 "si los nodos no tienen una clave común, ejecute antes: pcs cluster authkey corosync"

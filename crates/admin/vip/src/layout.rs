@@ -12,13 +12,13 @@ use agents::healthcheck::{DEFAULT_TIMEOUT_MS, TIMES_MS, stable_attribute};
 use agents::vip_hook;
 use agents::vip_notify::{self, Role};
 use cib_model::resource::{Kind, Resource};
-use cib_model::vip::{self, CONSTRAINT_PREFIX, Level, OWNER, Part, VirtualIp};
+use cib_model::vip::{self, CONSTRAINT_PREFIX, Level, OWNER, Part, VirtualIp, WITHOUT_QUORUM};
 use cib_model::{Pairs, constraint, id};
 use xml::Document;
 
 use super::edit::{Edit, Primitive, Tie};
 use super::request::{Address, Millis, TimedCheck, Wanted, default_rise};
-use super::{fast, manage, pairs};
+use super::{QuorumRule, fast, manage, pairs};
 
 /// A failed start is tried again after this time.
 const RETRY: (&str, &str) = ("failure-timeout", "60s");
@@ -27,8 +27,6 @@ const RETRY: (&str, &str) = ("failure-timeout", "60s");
 const QUICK_RETRY: (&str, &str) = ("failure-timeout", "10s");
 /// Otherwise a part that fails on all nodes would move the address at every retry.
 const NOT_CRITICAL: (&str, &str) = ("critical", "false");
-/// A clone that survives the loss of quorum does not prevent the automatic token timeout.
-const WITHOUT_QUORUM: (&str, &str) = ("requires", "nothing");
 const STICKINESS: (&str, &str) = ("resource-stickiness", "800");
 /// Outweighs the stickiness of many addresses, and of what is colocated with them.
 const PREFERENCE: &str = "100000";
@@ -66,6 +64,7 @@ pub(super) struct Layout<'a> {
     /// The value of [`vip::FAST`]; empty unless the address is fast.
     pub saved_token: String,
     pub has_fencing: bool,
+    pub quorum: QuorumRule,
     /// It runs on at least one node. The cluster then adopts it last, because undoing its resource would stop it.
     pub is_unit_running: bool,
     /// The indexes of the required checks that pass on some nodes only.
@@ -336,11 +335,15 @@ impl Builder<'_> {
         let interval = if part == Part::Gateway { "1s" } else { "10s" };
         let mut meta = vec![(OWNER, self.layout.id)];
         match part {
-            Part::Check | Part::Gateway | Part::Notify => meta.extend([RETRY, WITHOUT_QUORUM]),
+            Part::Check | Part::Gateway | Part::Notify => meta.push(RETRY),
             Part::Address | Part::Marker => meta.extend([QUICK_RETRY, STICKINESS]),
             Part::Route => meta.extend([QUICK_RETRY, NOT_CRITICAL]),
             Part::Hook => meta.extend([RETRY, NOT_CRITICAL]),
         }
+
+        // A clone that stopped without quorum would prevent the automatic token timeout.
+        let needs_quorum = self.layout.quorum == QuorumRule::Majority && !part.is_cloned();
+        meta.push(if needs_quorum { (WITHOUT_QUORUM.0, "") } else { WITHOUT_QUORUM });
 
         Primitive {
             id: id.into(),
@@ -348,7 +351,7 @@ impl Builder<'_> {
             parameters,
             meta: pairs(&meta),
             operations: vec![("monitor", pairs(&[("interval", interval)]))],
-            is_cloned: part.is_check() || part == Part::Notify,
+            is_cloned: part.is_cloned(),
         }
     }
 
@@ -361,8 +364,14 @@ impl Builder<'_> {
         };
 
         let current = wanted.current(found);
-        // A shared check keeps its first owner.
-        let is_managed = |name: &str| name == vip::FAST || name == OWNER && found.meta(OWNER).is_none();
+        let is_managed = |name: &str| match name {
+            vip::FAST | vip::QUORUM => true,
+            // A shared check keeps its first owner.
+            OWNER => found.meta(OWNER).is_none(),
+            // The majority rule keeps a stricter value of the administrator's.
+            _ if name == WITHOUT_QUORUM.0 => self.layout.quorum == QuorumRule::AnyNode || !vip::needs_quorum(found),
+            _ => false,
+        };
         wanted.parameters.0.retain(|pair| !current.parameters.0.contains(pair));
         wanted.meta.0.retain(|pair| is_managed(&pair.0) && !current.meta.0.contains(pair));
         wanted
@@ -426,6 +435,9 @@ impl Builder<'_> {
 
             let mut primitive = self.primitive(Part::Address, &id, parameters);
             primitive.meta.set(vip::FAST, &layout.saved_token);
+            if let Some(rule) = layout.wanted.request.quorum {
+                primitive.meta.set(vip::QUORUM, if rule == QuorumRule::Majority { "true" } else { "" });
+            }
             self.ensure(primitive)?;
             self.addresses.push(id);
         }

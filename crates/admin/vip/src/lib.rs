@@ -19,6 +19,7 @@ mod new_cluster;
 mod notes;
 mod place;
 mod plan;
+mod quorum;
 mod request;
 mod site;
 mod step;
@@ -31,6 +32,7 @@ pub use apply::{Detail, apply};
 pub use conversion::plan_conversion;
 pub use manage::{VirtualIp, list, move_to, remove};
 pub use plan::{Plan, plan};
+pub use quorum::QuorumRule;
 pub use request::{CheckOptions, Millis, Request};
 pub use step::Step;
 

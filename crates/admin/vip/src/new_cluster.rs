@@ -13,7 +13,7 @@ use xml::Document;
 
 use super::site::SiteReport;
 use super::survey::Survey;
-use super::{Step, pairs};
+use super::Step;
 
 pub(super) const NAME: &str = snapshot::ring_settings::VIP_CLUSTER;
 /// The UDP port of the first link. Each further link has the next one.
@@ -46,7 +46,7 @@ reports! {
     }
 }
 
-/// With `wait_for_all: 0`, a node that is alone also starts, and would serve without the others.
+/// A node that is alone also starts, and would serve without the others.
 pub(super) fn verify(env: &mut Env<'_>) -> Result<(), Error> {
     let conf = conf::read(env.paths)?;
     let has_one_link = conf.nodes().all(|node| node.addresses().count() < 2);
@@ -205,9 +205,6 @@ pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey
             addresses.push(host.address.clone());
         }
         plan.nodes.push(NewNode { name: host.name.clone(), addresses });
-    }
-    if hosts.len() == 2 {
-        plan.quorum = pairs(&[("wait_for_all", "0")]);
     }
 
     let mut issues = plan.check();

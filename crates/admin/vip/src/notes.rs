@@ -3,7 +3,6 @@
 use std::net::IpAddr;
 
 use cib_model::vip::{self, VirtualIp};
-use corosync_conf::Section;
 use snapshot::hazards::FAST_TOKEN_MS;
 
 use super::Request;
@@ -11,12 +10,7 @@ use super::layout::Layout;
 use super::request::shown;
 use super::site::Site;
 
-const NO_FENCING: &str = "The cluster has no fencing, so nodes that lose contact can both hold the address. Run \
-    'relevo protect' before you add a database or shared storage.";
-const STARTS_ALONE: &str = "With wait_for_all=0 and dc-deadtime=2s, a node that boots alone takes the address after about 3 s, \
-    unless its peer serves it. 'relevo protect' reverts this.";
-const WAITS_FOR_ALL: &str = "wait_for_all stays on, so a node that boots while its peer is down does not take the address. To \
-    change that, stop the cluster and run: pcs quorum update wait_for_all=0";
+const NO_FENCING: &str = "The cluster has no fencing. Run 'relevo protect' before you add a database or shared storage.";
 
 pub(super) fn of_virtual_ip(layout: &Layout<'_>, existing: Option<&VirtualIp<'_>>) -> Vec<String> {
     let mut notes = address_changes(layout, existing);
@@ -29,28 +23,16 @@ pub(super) fn of_virtual_ip(layout: &Layout<'_>, existing: Option<&VirtualIp<'_>
 
 /// `detection` says when a node counts as failed, and `role_checks` are the new checks that are taken to test for a role.
 pub(super) fn of_cluster(site: &Site, detection: String, role_checks: &[String]) -> Vec<String> {
-    let mut notes = Vec::new();
-    if site.conf.as_ref().is_some_and(waits_for_all) && !site.has_fencing {
-        notes.push(WAITS_FOR_ALL.into());
-    }
-    notes.push(detection);
-
+    let mut notes = vec![detection];
     for id in role_checks {
         notes.push(format!(
             "{id} passes on some nodes only, so it is taken to test for a role, and its failure is reported only on the \
              holder. If it should pass everywhere: pcs resource meta {id} {}=false", vip::ROLE_CHECK));
     }
-    if site.conf.is_none() && site.nodes.len() == 2 {
-        notes.push(STARTS_ALONE.into());
-    }
     if !site.has_fencing {
         notes.push(NO_FENCING.into());
     }
     notes
-}
-
-fn waits_for_all(conf: &Section) -> bool {
-    conf.value_in("quorum", "wait_for_all").or(conf.value_in("quorum", "two_node")) == Some("1")
 }
 
 /// A sentence for each address that is added or removed.

@@ -16,7 +16,7 @@ use super::manage::{self, ManageReport, node_named};
 use super::request::{Address, Wanted};
 use super::site::Site;
 use super::survey::{self, Question, Surveys, failures};
-use super::{Request, Step, fast, new_cluster, notes, place};
+use super::{QuorumRule, Request, Step, fast, new_cluster, notes, place, quorum};
 
 reports! {
     enum PlanReport {
@@ -135,6 +135,7 @@ impl Planner {
             preferred: candidate.preferred.clone(),
             saved_token: self.plan_timeouts(candidate),
             has_fencing: self.site.has_fencing,
+            quorum: QuorumRule::choose(wanted.request, existing.as_ref(), self.site.has_fencing)?,
             is_unit_running: surveys.iter().any(|(_, survey)| survey.is_unit_active),
             role_checks: role_checks(wanted, surveys),
             postponed_checks: variant.postponed_checks,
@@ -144,6 +145,7 @@ impl Planner {
         layout.build(&mut self.site.cib, &mut self.changes)?;
         self.plan_check_results(env, candidate, layout.is_unit_running);
         self.notes.extend(notes::of_virtual_ip(&layout, existing.as_ref()));
+        self.notes.extend(quorum::notes(&layout, &self.site));
 
         let dropped = existing.as_ref().and_then(VirtualIp::unit).filter(|unit| wanted.unit != Some(*unit));
         if let Some(service) = dropped.and_then(|unit| manage::with_unit(before, unit)) {

@@ -16,7 +16,7 @@ use cib_model::resource::Resource;
 use cib_model::vip::{Part, VirtualIp};
 use serde::{Deserialize, Serialize};
 
-use super::fast;
+use super::{QuorumRule, fast};
 
 /// With three, another node has a whole interval to report a common failure before this one counts as failed.
 const DEFAULT_FALL: u32 = 3;
@@ -115,6 +115,9 @@ pub struct Request {
     pub prefer_delay: Option<Millis>,
     /// Set explicit timeouts for the fastest failover.
     pub is_fast: bool,
+    /// Without this, a stored virtual IP keeps its rule, and a new one needs quorum only with fencing.
+    #[serde(default)]
+    pub quorum: Option<QuorumRule>,
 }
 
 /// The options of one check; `None` stands for the default.
@@ -323,6 +326,7 @@ impl Request {
             prefer: vip.preferred_node().map(str::to_string),
             prefer_delay: of_checks("stable_ms").and_then(|text| text.parse().ok()).map(Millis),
             is_fast: fast::saved_by(vip).is_some(),
+            quorum: vip.has_chosen_quorum().then_some(QuorumRule::Majority),
             ..Request::default()
         };
         request.add_checks(vip.checks.iter().filter_map(TimedCheck::of).collect());
@@ -454,6 +458,7 @@ impl Request {
             words.extend(values.iter().map(|value| format!("--{name} {}", quoted(value))));
         }
         words.extend(self.is_fast.then(|| "--fast".into()));
+        words.extend(self.quorum.map(|rule| rule.option().into()));
         words.join(" ")
     }
 

@@ -98,9 +98,6 @@ impl fmt::Display for Step {
                         write!(f, " addr={address}")?;
                     }
                 }
-                if !plan.quorum.is_empty() {
-                    write!(f, " quorum{}", words(&plan.quorum))?;
-                }
                 f.write_str(" --enable --start --wait")
             }
             Step::StartCluster => f.write_str("pcs cluster enable --all && pcs cluster start --all --wait"),

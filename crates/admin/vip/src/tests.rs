@@ -1,10 +1,11 @@
 //! The layout: what an update changes, and what a request is read back as.
 
+use cib_model::resource::{Kind, Resource};
 use cib_model::vip;
 use xml::Document;
 
 use super::layout::{Changes, Layout, Placed, exclusive_parts};
-use super::{Millis, Request, Role};
+use super::{Millis, QuorumRule, Request, Role};
 
 fn request(id: &str, addresses: &[&str], checks: &[&str]) -> Request {
     let owned = |all: &[&str]| all.iter().map(ToString::to_string).collect();
@@ -14,8 +15,11 @@ fn request(id: &str, addresses: &[&str], checks: &[&str]) -> Request {
 fn add(cib: &mut Document, request: &Request) -> Changes {
     let wanted = request.wanted().unwrap();
     let place = |address| Placed { address, is_configured: true, is_in_network: true };
+    let id = request.id.as_deref().unwrap();
+    let existing = vip::all(cib).into_iter().find(|vip| vip.id == id);
     let layout = Layout {
-        id: request.id.as_deref().unwrap(),
+        id,
+        quorum: QuorumRule::choose(request, existing.as_ref(), false).unwrap(),
         wanted: &wanted,
         places: wanted.addresses.iter().cloned().map(place).collect(),
         preferred: request.prefer.clone(),
@@ -51,6 +55,7 @@ fn every_option_is_read_back_and_repeating_it_changes_nothing() {
         hook_user: Some("api".into()),
         prefer: Some("a".into()),
         prefer_delay: Some(Millis(30_000)),
+        quorum: Some(QuorumRule::Majority),
         ..request("vip", &["192.0.2.10/24@eth0:w", "2001:db8::10/64"], &["http://localhost/up"])
     };
     let mut cib = cib::empty_cib();
@@ -100,4 +105,43 @@ fn a_shown_request_has_no_secrets_and_cannot_be_stored() {
     assert_eq!(request("hush").shown_command(), masked.command());
     assert!(request("hush").validate().is_ok());
     assert!(masked.validate().unwrap_err().to_string().contains("placeholder"));
+}
+
+#[test]
+fn the_quorum_rule_covers_all_parts_and_changes_only_on_request() {
+    let with = |quorum| Request {
+        routes: vec!["default via 192.0.2.1".into()],
+        on_gain: Some("claim it".into()),
+        quorum,
+        ..request("vip", &["192.0.2.10/24", "192.0.2.11/24"], &["pidof web"])
+    };
+    let needing_quorum = |cib: &Document| -> Vec<String> {
+        let primitives = Resource::all(cib).filter(|one| one.is(Kind::Primitive));
+        primitives.filter(|one| one.meta("requires").is_none()).map(|one| one.id().into()).collect()
+    };
+    let mut cib = cib::empty_cib();
+    add(&mut cib, &with(None));
+    assert_eq!(needing_quorum(&cib), [""; 0]);
+
+    add(&mut cib, &with(Some(QuorumRule::Majority)));
+    assert_eq!(needing_quorum(&cib), ["vip", "vip-address", "vip-follows-check", "vip-route", "vip-hook"]);
+    assert!(add(&mut cib, &with(None)).main.is_empty());
+    assert!(Request::of(&vip::all(&cib)[0]).command().ends_with(" --quorum"));
+
+    // Release 0.4.0 stored neither meta attribute.
+    let mut earlier = Document::parse(&cib.to_text().replace(vip::QUORUM, "unused")).unwrap();
+    assert!(add(&mut earlier, &with(None)).main.is_empty());
+    assert_eq!(Request::of(&vip::all(&earlier)[0]), with(None));
+
+    add(&mut cib, &with(Some(QuorumRule::AnyNode)));
+    assert_eq!(needing_quorum(&cib), [""; 0]);
+    assert!(add(&mut cib, &with(None)).main.is_empty());
+    assert_eq!(Request::of(&vip::all(&cib)[0]), with(None));
+}
+
+#[test]
+fn with_fencing_a_new_virtual_ip_needs_quorum() {
+    let with = |quorum| Request { quorum, ..request("vip", &["192.0.2.10/24"], &[]) };
+    assert_eq!(QuorumRule::choose(&with(None), None, true).unwrap(), QuorumRule::Majority);
+    assert!(QuorumRule::choose(&with(Some(QuorumRule::AnyNode)), None, true).is_err());
 }

@@ -179,7 +179,7 @@ fn summary(l: Language, snapshot: &Snapshot) -> Markup {
     let nodes = || snapshot.nodes.iter().filter(|node| node.bundle.is_none());
     let (nodes, offline) = (nodes().count(), nodes().filter(|node| !node.state.is_there()).count());
     html! {
-        @if !snapshot.has_quorum { (pill(Tone::Bad, l.say("No quorum", "Sin quórum"))) }
+        @if snapshot.lacks_quorum() { (pill(Tone::Bad, l.say("No quorum", "Sin quórum"))) }
         @if offline > 0 { (pill(Tone::Warn, &say!(l, "{offline} of {nodes} nodes offline", "{offline} de {nodes} nodos fuera de línea"))) }
         @if views::is_fencing_failing(snapshot) {
             (pill(Tone::Bad, l.say("Fencing is failing", "El fencing falla")))

@@ -18,6 +18,10 @@ pub const OWNER: &str = "relevo-vip";
 pub const OWNED_PARAMETER: &str = "CRM_meta_relevo_vip";
 /// The meta attribute of an address with `--fast`: the earlier timeouts, as `TOKEN,TOKEN_COEFFICIENT`.
 pub const FAST: &str = "relevo-vip-fast";
+/// The meta attribute of an address that was given `--quorum`. An address of release 0.4.0 needs quorum without having it.
+pub const QUORUM: &str = "relevo-vip-quorum";
+/// The meta attribute with which a resource runs without quorum, and does not wait for fencing.
+pub const WITHOUT_QUORUM: (&str, &str) = ("requires", "nothing");
 /// The ids of the constraints that `relevo vip` maintains begin with this.
 pub const CONSTRAINT_PREFIX: &str = "relevo-";
 /// The meta attribute of a required check that tests for a role, such as primary, and so normally fails on the other nodes.
@@ -71,6 +75,21 @@ impl Part {
     pub fn is_check(self) -> bool {
         matches!(self, Part::Check | Part::Gateway)
     }
+
+    pub fn is_cloned(self) -> bool {
+        self.is_check() || self == Part::Notify
+    }
+}
+
+/// Whether a primitive lacks [`WITHOUT_QUORUM`].
+pub fn needs_quorum(primitive: Resource<'_>) -> bool {
+    let (name, value) = WITHOUT_QUORUM;
+    !primitive.meta(name).is_some_and(|own| own.eq_ignore_ascii_case(value))
+}
+
+/// The parts that must run only once, but that would start elsewhere before their node has been fenced.
+pub fn parts_without_quorum(cib: &Document) -> impl Iterator<Item = Resource<'_>> {
+    Resource::all(cib).filter(|one| Part::of(*one).is_some_and(|part| !part.is_cloned()) && !needs_quorum(*one))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -335,6 +354,15 @@ impl<'a> VirtualIp<'a> {
 
         let known = nodes::names(self.cib);
         (known.is_empty() || known.iter().any(|node| node == name)).then_some(name)
+    }
+
+    pub fn needs_quorum(&self) -> bool {
+        needs_quorum(self.leader)
+    }
+
+    /// See [`QUORUM`].
+    pub fn has_chosen_quorum(&self) -> bool {
+        self.needs_quorum() && self.leader.meta(QUORUM).is_some()
     }
 
     /// The systemd unit that must be active.

@@ -98,8 +98,8 @@ codes! {
             "Un recurso no está gestionado";
         UnprotectedTraffic = "unprotected-traffic", Cluster, "Cluster traffic is not encrypted or authenticated",
             "El tráfico del clúster no está cifrado ni autenticado";
-        WaitForAll = "wait-for-all", Cluster, "A node that boots alone takes no virtual IP",
-            "Un nodo que arranca solo no toma las IP virtuales";
+        WaitForAll = "wait-for-all", Cluster, "A node that is alone serves no virtual IP",
+            "Un nodo que está solo no sirve las IP virtuales";
     }
     others {
         Blocked = "blocked";

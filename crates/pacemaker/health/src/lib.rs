@@ -25,7 +25,7 @@ use event_log::incident::Place;
 pub use facts::{Facts, Votes};
 pub use nodes::is_in_standby;
 pub use relations::Relations;
-use scheduler::config::QuorumPolicy;
+use scheduler::config::{QuorumPolicy, Requires};
 use scheduler::{ClusterState, Schedule};
 use serde::Serialize;
 pub use trials::{Trial, Trials};
@@ -277,6 +277,19 @@ pub fn is_reportable(state: &ClusterState, members: &[String]) -> bool {
     has_dc && online.all(|(node, _)| members.iter().any(|name| name.eq_ignore_ascii_case(&node.name)))
 }
 
+/// Whether this is an unfenced cluster of virtual IPs in which nothing needs quorum, so that its loss is no outage.
+#[must_use]
+pub fn serves_without_quorum(state: &ClusterState) -> bool {
+    let mut primitives = state.config.resources.iter().filter(|it| it.is_primitive());
+    !state.config.options.fencing_enabled
+        && primitives.all(|it| it.requires == Requires::Nothing)
+        && cib_model::vip::parts_without_quorum(&state.config.cib).next().is_some()
+}
+
+fn needs_quorum(state: &ClusterState) -> bool {
+    state.config.options.no_quorum_policy != QuorumPolicy::Ignore && !serves_without_quorum(state)
+}
+
 fn lacks_quorum(state: &ClusterState) -> bool {
-    !state.config.options.has_quorum && state.config.options.no_quorum_policy != QuorumPolicy::Ignore
+    !state.config.options.has_quorum && needs_quorum(state)
 }

@@ -1,11 +1,10 @@
 //! The problems of nodes, quorum and fencing.
 
 use base::Score;
-use scheduler::config::QuorumPolicy;
 use scheduler::observed::NodeState;
 use scheduler::{ClusterState, NodeIdx};
 
-use crate::{Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lacks_quorum, trials};
+use crate::{Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lacks_quorum, needs_quorum, trials};
 
 /// The scheduler also gives the flag `standby` to a node that is only joining, which must not pass for planned work.
 #[must_use]
@@ -76,8 +75,7 @@ pub(crate) fn quorum(state: &ClusterState, facts: &Facts) -> Option<Problem> {
         return Some(Problem { origin, ..Problem::new(Level::Down, Reason::NoQuorum) });
     }
 
-    let votes =
-        facts.votes.as_ref().filter(|_| state.config.options.no_quorum_policy != QuorumPolicy::Ignore)?;
+    let votes = facts.votes.as_ref().filter(|_| needs_quorum(state))?;
     let online = state.nodes().filter(|(node, own)| node.is_cluster_node() && own.online);
     let present: Vec<u32> =
         online.map(|(node, _)| votes.nodes.get(&*node.name).copied().unwrap_or(1)).collect();

@@ -9,6 +9,7 @@ use snapshot::hazards::{self, NodeSbd};
 use snapshot::health::Origin;
 use snapshot::{Code, Severity, Silenced, live};
 use status::protection::{Protection, Verdict};
+use vip::{QuorumRule, Request};
 use xml::{Document, Element};
 
 use super::resources::CIB;
@@ -47,6 +48,26 @@ pub(super) fn unprotected_traffic(silenced: &Silenced) -> Option<String> {
     (!silenced.covers(&finding.key()?)).then(|| finding.line())
 }
 
+/// For each virtual IP that a single node would not serve, the command that changes that.
+pub(super) fn addresses_bound_to_quorum(cib: &Document, silenced: &Silenced) -> Vec<String> {
+    let Some(ring) = live::ring().filter(|_| !silenced.covers(&Code::WaitForAll.of(""))) else {
+        return Vec::new();
+    };
+    let cluster = ClusterState::read(cib.clone(), &Settings::default());
+
+    let mut warnings = Vec::new();
+    for address in hazards::addresses_bound_to_quorum(&cluster, &ring) {
+        let request = Request { quorum: Some(QuorumRule::AnyNode), ..Request::of(&address) };
+        warnings.push(format!(
+            "{} needs quorum, so a node that is alone may not serve it. To serve it while any node runs, and so on both \
+             sides of a split (--quorum keeps the rule, and ends this warning):\n    {}",
+            address.id,
+            request.shown_command()
+        ));
+    }
+    warnings
+}
+
 /// The findings of the running cluster. Risks, and what an administrator has asked for, go to `warnings` and fail no check.
 pub(super) fn running(of_hosts: &[Check], warnings: &mut Vec<String>) -> Vec<Check> {
     let overview = match live::connect("relevo doctor", "") {
@@ -74,7 +95,7 @@ pub(super) fn running(of_hosts: &[Check], warnings: &mut Vec<String>) -> Vec<Che
         let check = Check::of(finding);
         match finding.code {
             // The checks of the hosts and of their settings include these.
-            Code::Boot | Code::FenceRace | Code::FencingSetup => {}
+            Code::Boot | Code::FenceRace | Code::FencingSetup | Code::WaitForAll => {}
             Code::Stopped => checks.push(check),
             Code::Protection if snapshot.protection.as_ref().is_some_and(is_broken) => checks.push(check),
             _ if finding.problems.iter().any(|it| it.origin == Origin::Fault) => checks.push(check),

@@ -168,6 +168,7 @@ fn run(call: &Call) -> i32 {
         findings.extend(others::look(&silenced, &mut sbd, &mut warnings));
     }
     findings.extend(hazards(sbd));
+    warnings.extend(cib.iter().flat_map(|cib| cluster::addresses_bound_to_quorum(cib, &silenced)));
     if is_for_cluster && is_live {
         findings.extend(cluster::running(&findings, &mut warnings));
     } else if !call.has(RESOURCES) {

@@ -1,4 +1,4 @@
-//! What `/healthz` knows: whether this node has quorum, and which resources work on it.
+//! What `/healthz` knows: whether this node has the quorum that it needs, and which resources work on it.
 
 use std::collections::HashMap;
 
@@ -23,7 +23,7 @@ pub enum NodeHealth {
 impl NodeHealth {
     pub fn of(observed: &Observed) -> NodeHealth {
         match &observed.scene {
-            ClusterState::Running(running) if running.snapshot.has_quorum => {
+            ClusterState::Running(running) if !running.snapshot.lacks_quorum() => {
                 Self::Quorate(working(running, &observed.here))
             }
             ClusterState::Running(_) => Self::NoQuorum,

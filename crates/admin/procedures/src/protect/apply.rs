@@ -13,7 +13,9 @@ use admin::{
     Code, Env, Error, Force, ForceFlag, Report, Severity, Wait, defaults, host, property, qdevice, reports,
     resource, sbd,
 };
-use cib_model::Pairs;
+use cib_model::nvset::{self, SetKind};
+use cib_model::vip::WITHOUT_QUORUM;
+use cib_model::{Pairs, find};
 use scheduler::{ClusterState, Settings};
 use status::fencing_delay::FencingDelay;
 
@@ -100,6 +102,7 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
             // The general remarks about defaults and meta attributes do not concern these settings.
             without(env, |report| report.severity != Severity::Error, |env| set_delay(env, delay))
         }
+        Step::RequireFencing(ids) => set_requires(env, ids, ""),
         Step::SetProperties(pairs) => {
             require_working(env, plan.method)?;
             // The old names are the ones that every version of Pacemaker knows.
@@ -141,6 +144,17 @@ fn set_wait_for_all(env: &mut Env<'_>, value: &str) -> Result<(), Error> {
     conf.ensure("quorum").set("wait_for_all", value);
     let hosts = conf::hosts(env, &conf, Nameless::Refused)?;
     conf::distribute(env, &conf, &hosts)
+}
+
+fn set_requires(env: &mut Env<'_>, ids: &[String], value: &str) -> Result<(), Error> {
+    env.change(|_, cib| {
+        for id in ids {
+            if let Some(primitive) = find::resource(cib, id) {
+                nvset::update(cib, primitive, SetKind::Meta, &[(WITHOUT_QUORUM.0, value)]);
+            }
+        }
+        Ok(())
+    })
 }
 
 fn start(env: &mut Env<'_>, target: &Target) -> Result<(), Error> {
@@ -225,6 +239,11 @@ fn undo(env: &mut Env<'_>, begun: &[Step], before: &xml::Document) -> bool {
             && is_undone
         {
             is_undone = attempt(env, |env| set_totem(env, options.iter().copied()));
+        }
+        if let Step::RequireFencing(ids) = step
+            && is_undone
+        {
+            is_undone = attempt(env, |env| set_requires(env, ids, WITHOUT_QUORUM.1));
         }
         if let Step::DelayFencing(delay) = step {
             is_undone &= attempt(env, |env| set_delay(env, &delay.reverted()));

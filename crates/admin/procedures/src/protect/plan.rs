@@ -4,7 +4,7 @@ use admin::platform::Platform;
 use admin::quorum::device::DeviceOptions;
 use admin::sbd::timeouts::{MAX_START_DELAY_S, Timeouts};
 use admin::sbd::{self, Enable};
-use cib_model::Pairs;
+use cib_model::{Pairs, vip};
 use fencer::sbd::SbdState;
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, NodeSbd};
@@ -254,6 +254,8 @@ impl Planner<'_> {
         }
 
         plan.steps.extend(self.fencing_delay(&ring, &plan.steps));
+        let parts = Vec::from_iter(vip::parts_without_quorum(&self.facts.cib).map(|part| part.id().into()));
+        plan.steps.extend((!parts.is_empty()).then_some(Step::RequireFencing(parts)));
         plan.steps.extend((!properties.is_empty()).then_some(Step::SetProperties(properties)));
 
         // Once fencing is enabled, a node that is missing would be fenced at once.

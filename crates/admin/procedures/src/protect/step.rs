@@ -14,7 +14,7 @@ use status::fencing_delay::FencingDelay;
 /// `Display` gives the command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
-    /// Removes the `wait_for_all: 0` of `relevo vip add`. It matters only when a node starts, so no restart is needed.
+    /// Removes the `wait_for_all: 0` that `relevo vip add` set up to release 0.4.0. It matters only when a node starts, so no restart is needed.
     WaitForAll,
     /// Removes the options of `totem` to which `relevo vip add` has given these values.
     ResetTimeouts(Vec<(&'static str, &'static str)>),
@@ -36,6 +36,8 @@ pub enum Step {
         msgwait_s: u64,
     },
     DelayFencing(FencingDelay),
+    /// Removes the `requires=nothing` of these parts of virtual IPs, with which they would not wait for fencing.
+    RequireFencing(Vec<String>),
     /// Always the last step, since it enables fencing.
     SetProperties(Pairs),
 }
@@ -98,6 +100,10 @@ impl fmt::Display for Step {
                 options.iter().try_for_each(|(name, _)| write!(f, " {name}="))
             }
             Step::DelayFencing(delay) => delay.fmt(f),
+            Step::RequireFencing(ids) => {
+                let commands = Vec::from_iter(ids.iter().map(|id| format!("pcs resource meta {id} requires=")));
+                f.write_str(&commands.join(" && "))
+            }
             Step::StopAll => f.write_str("pcs cluster stop --all"),
             Step::StartAll => f.write_str("pcs cluster start --all --wait"),
             Step::CreateDiskDevice { id, disks, msgwait_s } => {

@@ -305,3 +305,24 @@ fn prepared_settings_are_not_dropped() {
             .contains("/dev/sdb and /dev/sdc")
     );
 }
+
+#[test]
+fn a_virtual_ip_waits_for_fencing_before_that_is_enabled() {
+    let part = |id: &str, agent: &str| {
+        format!(
+            "<primitive id='{id}' class='ocf' {agent}><meta_attributes id='{id}-m'>\
+             <nvpair id='{id}-o' name='relevo-vip' value='vip'/><nvpair id='{id}-r' name='requires' value='nothing'/>\
+             </meta_attributes></primitive>"
+        )
+    };
+    let resources = format!(
+        "{}<clone id='c'>{}</clone>",
+        part("vip", "provider='heartbeat' type='IPaddr2'"),
+        part("vip-link", "provider='relevo' type='healthcheck'")
+    );
+
+    let all = commands(&facts(3, &machine(), "", "", &resources), &Request::default());
+    let [.., reversion, properties] = &all[..] else { panic!("{all:?}") };
+    assert_eq!(reversion, "pcs resource meta vip requires=");
+    assert!(properties.contains("stonith-enabled=true"), "{all:?}");
+}

@@ -335,7 +335,7 @@ enum State {
 
 fn state(cluster: &ClusterState, places: &Places) -> State {
     let mut services = places.iter().filter(|(id, _)| !is_device(cluster, id));
-    match cluster.config.options.has_quorum {
+    match cluster.config.options.has_quorum || health::serves_without_quorum(cluster) {
         false => State::NoQuorum,
         true if services.all(|(_, on)| on.is_empty()) => State::Idle,
         true => State::Normal,

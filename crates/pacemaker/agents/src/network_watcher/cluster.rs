@@ -49,8 +49,8 @@ pub(super) struct Service {
     pub required: Level,
     pub peers: Vec<Peer>,
     pub has_offline_node: bool,
-    /// There are other nodes, and all of them are offline.
-    pub is_alone: bool,
+    /// Another node of this partition holds it, even one in standby or maintenance.
+    pub is_held_by_member: bool,
 }
 
 fn activity(cib: &Document, node: &str, resource: Resource<'_>) -> Option<Activity> {
@@ -95,7 +95,7 @@ fn services(cib: &Document, own_node: &str) -> Vec<Service> {
     let count = others.len();
     others.retain(|node| node.name().is_some_and(|name| status::is_member(cib, name)));
     let has_offline_node = others.len() < count;
-    let is_alone = has_offline_node && others.is_empty();
+    let members: Vec<&str> = others.iter().filter_map(|node| node.name()).collect();
     others.retain(|node| !node.flag("standby") && !node.flag("maintenance"));
     let others: Vec<&str> = others.iter().filter_map(|node| node.name()).collect();
 
@@ -113,6 +113,7 @@ fn services(cib: &Document, own_node: &str) -> Vec<Service> {
             .map(|(_, member)| *member)
             .chain(vip.checks.iter().map(|check| check.resource));
         let mut network = vip.parts(Part::Address).chain(vip.parts(Part::Route));
+        let is_holder = |node: &&str| activity(cib, node, vip.leader) == Some(Activity::Started);
         let allowed = others.iter().filter(|node| !bans.contains(&(vip.leader.id(), **node)));
 
         all.push(Service {
@@ -126,14 +127,12 @@ fn services(cib: &Document, own_node: &str) -> Vec<Service> {
                 .map(|(resource, ip)| (ip, resource.parameter("nic").map(str::to_string)))
                 .collect(),
             is_complete: network.all(|part| activity(cib, own_node, part) == Some(Activity::Started)),
-            is_elsewhere: others
-                .iter()
-                .any(|node| activity(cib, node, vip.leader) == Some(Activity::Started)),
+            is_elsewhere: others.iter().any(is_holder),
             may_be_unmanaged: vip.parts(Part::Address).any(|address| may_be_unmanaged(cib, address)),
             required: required_level(&vip, &results),
             peers: allowed.map(|node| Peer::read(cib, &vip, node, &results)).collect(),
             has_offline_node,
-            is_alone,
+            is_held_by_member: members.iter().any(is_holder),
         });
     }
     all

@@ -1,6 +1,7 @@
-//! Keeps a node that starts without contact to its peers from taking an address that one of them serves.
+//! Keeps a node that starts without contact to some of its peers from taking an address that one of them serves.
 //!
-//! The guard ends for good when the node meets a peer, or finds the address free. It therefore never delays a failover.
+//! Meeting a peer is not enough, because several nodes may start on the same side of a split. The guard ends for good when the
+//! node has met all peers or the holder, or finds the address free. It therefore never delays a failover.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -34,7 +35,8 @@ impl LoneStart {
     /// Waits for the answers, because the first result of a link check depends on them. Returns when to call again.
     pub fn probe(&mut self, cluster: &Observer, interfaces: &Interfaces) -> Option<Instant> {
         let services = cluster.services();
-        self.has_ended |= cluster.is_current && services.iter().all(|service| !service.is_alone);
+        let is_known = |service: &Service| !service.has_offline_node || service.is_held_by_member;
+        self.has_ended |= cluster.is_current && services.iter().all(is_known);
         if self.has_ended {
             self.findings.clear();
             return None;
@@ -52,7 +54,7 @@ impl LoneStart {
             for (&ip, name) in &service.interfaces {
                 let place = interfaces.place(ip, name.as_deref()).filter(|(link, _)| link.is_running());
                 match (self.findings.get(&ip), place) {
-                    _ if is_holder => drop(self.findings.insert(ip, Finding::Free)),
+                    _ if is_holder || service.is_held_by_member => drop(self.findings.insert(ip, Finding::Free)),
                     (Some(Finding::Free), _) => {}
                     (_, None) => drop(self.findings.remove(&ip)),
                     (Some(Finding::Served(_)), _) if !is_due => {}
@@ -95,7 +97,7 @@ impl LoneStart {
     pub fn objection(&self, service: &Service) -> Option<String> {
         service.interfaces.keys().find_map(|ip| match self.findings.get(ip)? {
             Finding::Served(mac) => {
-                Some(format!("another host ({mac}) serves {ip}, and this node has no contact with its peers"))
+                Some(format!("another host ({mac}) serves {ip}, and is not in contact with this node"))
             }
             Finding::Free => None,
         })

@@ -348,7 +348,13 @@ impl Scenario {
                 let (name, agent) = (words.new_resource()?, words.name("an agent, such as Dummy,")?);
                 layout.resources.push(Resource::new(&name, &agent));
             }
-            "address" => layout.resources.push(Resource::address(&words.new_resource()?)),
+            "address" => {
+                let mut address = Resource::address(&words.new_resource()?);
+                while !words.rest.is_empty() {
+                    address.meta.push(words.option()?);
+                }
+                layout.resources.push(address);
+            }
             "promotable" => layout.promotables.push(Resource::new(&words.new_resource()?, "Stateful")),
             "database" => {
                 let database = Resource::new(&words.new_resource()?, "Database");

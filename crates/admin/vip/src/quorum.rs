@@ -1,0 +1,97 @@
+//! Whether a virtual IP needs quorum.
+//!
+//! The rule is stored in the resources of each virtual IP, and not in the cluster's quorum settings. Any other resource
+//! therefore still needs quorum, and a change of the nodes does not affect the rule.
+
+use admin::{Error, property, reports};
+use cib_model::vip::{self, VirtualIp};
+use serde::{Deserialize, Serialize};
+
+use super::layout::Layout;
+use super::site::Site;
+use super::{Request, manage};
+
+reports! {
+    enum QuorumReport {
+        WithFencing = Other("With --no-quorum, an address would not wait for the fencing of its holder, so it is only for clusters without fencing"),
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum QuorumRule {
+    /// The addresses are served while any node runs, and so on both sides of a split.
+    AnyNode,
+    /// They are served only in a partition that has quorum.
+    Majority,
+}
+
+impl QuorumRule {
+    /// The rule that was asked for, or else the stored one, or else the default for this cluster.
+    pub(super) fn choose(
+        request: &Request,
+        existing: Option<&VirtualIp<'_>>,
+        has_fencing: bool,
+    ) -> Result<QuorumRule, Error> {
+        match (request.quorum, existing) {
+            (Some(QuorumRule::AnyNode), _) if has_fencing => Err(Error::failed(QuorumReport::WithFencing)),
+            (Some(rule), _) => Ok(rule),
+            (None, Some(stored)) if stored.needs_quorum() => Ok(QuorumRule::Majority),
+            (None, None) if has_fencing => Ok(QuorumRule::Majority),
+            (None, _) => Ok(QuorumRule::AnyNode),
+        }
+    }
+
+    pub(super) fn option(self) -> &'static str {
+        match self {
+            QuorumRule::AnyNode => "--no-quorum",
+            QuorumRule::Majority => "--quorum",
+        }
+    }
+}
+
+/// The sentences of a plan that say what a split and the loss of nodes do. With fencing, they have the usual effects.
+pub(super) fn notes(layout: &Layout<'_>, site: &Site) -> Vec<String> {
+    let id = layout.id;
+    if site.has_fencing {
+        return Vec::new();
+    }
+
+    let options = property::in_effect(&site.cib);
+    if options.get("no-quorum-policy").is_some_and(|policy| policy.eq_ignore_ascii_case("ignore")) {
+        return vec![format!(
+            "With no-quorum-policy=ignore, {id} is served while any node runs, and nodes that lose contact can both hold the address."
+        )];
+    }
+    if layout.quorum == QuorumRule::Majority {
+        return vec![majority_note(id, site)];
+    }
+
+    let mut notes = vec![format!(
+        "{id} is served while any node runs, even one that boots alone. The price is that nodes that lose contact can both \
+         hold the address; --quorum chooses the majority rule instead."
+    )];
+    let service = layout.wanted.unit.and_then(|unit| manage::with_unit(&site.cib, unit));
+    if let Some(service) = service.filter(|service| vip::needs_quorum(*service)) {
+        let service = service.id();
+        notes.push(format!(
+            "The service {service} still needs quorum. To change that: pcs resource meta {service} requires=nothing"
+        ));
+    }
+    notes
+}
+
+fn majority_note(id: &str, site: &Site) -> String {
+    let conf = site.conf.as_ref();
+    let is_pair = site.nodes.len() == 2 && conf.is_none_or(|conf| conf.quorum_device().is_none());
+    let starts_alone = conf.and_then(|conf| conf.value_in("quorum", "wait_for_all")) == Some("0");
+
+    let effect = match (is_pair, starts_alone) {
+        (false, _) => "so it stops unless a majority of the nodes is in contact",
+        (true, false) => {
+            "so a node that boots alone does not take it. A pair has no majority, so nodes that lose contact can still both \
+             hold the address"
+        }
+        (true, true) => "but each node of this pair has that, so nodes that lose contact can both hold the address",
+    };
+    format!("{id} needs quorum, {effect}. With --no-quorum, it is served while any node runs.")
+}
