@@ -17,6 +17,7 @@ mod operation;
 mod protect;
 mod replay;
 mod vip;
+mod vip_members;
 mod vip_nodes;
 mod warnings;
 mod what_if;

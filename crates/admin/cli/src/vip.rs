@@ -1,5 +1,7 @@
 //! `relevo vip`: the command line of [`vip`].
 
+use std::collections::BTreeMap;
+use std::io::IsTerminal;
 use std::path::Path;
 
 use admin::{ForceFlag, reports};
@@ -13,11 +15,13 @@ use vip::{CheckOptions, Detail, Plan, QuorumRule, Request, Role};
 
 use crate::call::UsageError;
 use crate::definition::{Command, Form, JSON, Opt, YES};
+use crate::vip_members::connect_declared;
 use crate::vip_nodes::{connect, member_name};
 use crate::{Call, Exit, out_json};
 
-const NODES: Opt =
-    Opt::single("nodes", "A,B", "Create a cluster of these hosts, without fencing, if there is none");
+const NODES: Opt = Opt::single("nodes", "A,B", "The hosts of the cluster; a new one has no fencing");
+const REMOVE_NODE: Opt =
+    Opt::value("remove-node", "NAME", "Confirm the removal of a node that --nodes lacks");
 const SERVICE: Opt =
     Opt::single("service", "UNIT", "Run this systemd unit on every node, for example systemd:haproxy");
 const CHECK: Opt =
@@ -90,6 +94,7 @@ pub(crate) const COMMAND: Command = Command {
             ],
             options: &[
                 NODES,
+                REMOVE_NODE,
                 SERVICE,
                 CHECK,
                 REQUIRE,
@@ -119,6 +124,7 @@ pub(crate) const COMMAND: Command = Command {
                 FORCE,
                 DRY_RUN,
                 VERBOSE,
+                JSON,
                 YES,
             ],
             run: run_add,
@@ -176,6 +182,7 @@ An ADDRESS is IP[/PREFIX][@INTERFACE[:LABEL]]. It leaves a node whose interface,
 
 'add' inspects all nodes, prints its plan and runs it after confirmation. If a step fails,
 the earlier ones are undone. To change a virtual IP, repeat the whole command with other options.
+To add, readmit, readdress or remove a node, repeat it with the hosts that --nodes is to have.
 
 --check, --require, --track-interface and --route may be repeated. --interval, --timeout, --fall, --rise
 and --user apply to the check that they follow, or before the first check to all. If none of them
@@ -220,6 +227,16 @@ fn quorum_rule(call: &Call) -> Result<Option<QuorumRule>, UsageError> {
         (false, true) => Ok(Some(QuorumRule::AnyNode)),
         (false, false) => Ok(None),
     }
+}
+
+fn removed_nodes(call: &Call) -> Result<Vec<String>, UsageError> {
+    let lists = call.values(REMOVE_NODE);
+    let names: Vec<String> =
+        lists.iter().flat_map(|list| list.split(',')).map(|name| name.trim().into()).collect();
+    if names.iter().any(String::is_empty) {
+        return Err("--remove-node takes node names separated by commas".into());
+    }
+    Ok(names)
 }
 
 fn has_check_options(part: &Call) -> bool {
@@ -302,6 +319,8 @@ fn run_add(call: &Call) -> Exit {
         addresses: call.operands.clone(),
         id: call.value(ID),
         nodes: nodes(call)?,
+        node_addresses: BTreeMap::new(),
+        removed_nodes: removed_nodes(call)?,
         interface: call.value(INTERFACE),
         tracked: call.values(TRACK),
         service: call.value(SERVICE),
@@ -337,7 +356,13 @@ fn run_add(call: &Call) -> Exit {
         }
         request.validate()?;
 
-        let names = connect(context, &request.nodes, !call.has(DRY_RUN))?;
+        let names = connect_declared(context, &request.nodes, &request.removed_nodes, !call.has(DRY_RUN))?;
+        for (host, name) in request.nodes.iter().zip(&names) {
+            request.node_addresses.extend(host.parse().ok().map(|ip| (name.clone(), ip)));
+        }
+        for removed in &mut request.removed_nodes {
+            *removed = member_name(context, removed);
+        }
         if let Some(preferred) = &mut request.prefer {
             let given = request.nodes.iter().zip(&names).find(|(host, _)| *host == preferred);
             *preferred = given.map_or_else(|| member_name(context, preferred), |(_, name)| name.clone());
@@ -346,7 +371,7 @@ fn run_add(call: &Call) -> Exit {
 
         let plan = vip::plan(&mut forced_env(context, call), &request)?;
         let detail = if call.has(VERBOSE) { Detail::Commands } else { Detail::Brief };
-        execute(context, call, &plan, detail)
+        execute(context, call, plan, detail)
     })
 }
 
@@ -354,7 +379,7 @@ fn run_convert(call: &Call) -> Exit {
     run(|context| {
         connect(context, &[], !call.has(DRY_RUN))?;
         let plan = vip::plan_conversion(&mut forced_env(context, call))?;
-        execute(context, call, &plan, Detail::Commands)
+        execute(context, call, plan, Detail::Commands)
     })
 }
 
@@ -403,7 +428,7 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String]) -> Outcome {
     let advice =
         translation.findings.iter().find(|one| matches!(one.outcome, keepalived::Outcome::Advice(_)));
     plan.notes.extend(advice.map(ToString::to_string));
-    execute(context, call, &plan, Detail::Commands)
+    execute(context, call, plan, Detail::Commands)
 }
 
 fn remove(context: &mut Context<'_>, call: &Call) -> Outcome {
@@ -438,25 +463,51 @@ fn forced_env<'a>(context: &'a mut Context<'_>, call: &Call) -> admin::Env<'a> {
     env
 }
 
-fn execute(context: &mut Context<'_>, call: &Call, plan: &Plan, detail: Detail) -> Outcome {
-    let yes = call.has(YES);
+fn execute(context: &mut Context<'_>, call: &Call, mut plan: Plan, detail: Detail) -> Outcome {
+    if !std::io::stdin().is_terminal() || call.is_json() {
+        plan.require_confirmed()?;
+    }
+
+    let mut lines = Vec::new();
     if plan.steps.is_empty() {
-        context.output("There is nothing to change.");
-        return list(context, &plan.ids);
-    }
-    // Each step is printed again when it runs.
-    if call.has(DRY_RUN) || !yes && detail == Detail::Commands {
-        context.output("Plan:");
-        for step in &plan.steps {
-            context.output(format!("  {step}"));
+        lines.push("There is nothing to change.".into());
+    } else {
+        // Each step is printed again when it runs.
+        if call.has(DRY_RUN) || !call.has(YES) && detail == Detail::Commands {
+            lines.push("Plan:".into());
+            lines.extend(plan.steps.iter().map(|step| format!("  {step}")));
         }
+        lines.extend(plan.notes.iter().cloned());
     }
-    context.lines(&plan.notes);
-    if call.has(DRY_RUN) || !(yes || context.env().confirm(VipReport::Confirm)?) {
-        return Ok(());
+    if call.is_json() {
+        context.info(lines.join("\n"));
+    } else {
+        context.lines(&lines);
     }
-    vip::apply(&mut context.env(), plan, detail)?;
-    list(context, &plan.ids)
+
+    let has_steps = !plan.steps.is_empty();
+    let is_applied = has_steps && !call.has(DRY_RUN) && is_confirmed(context, call, &mut plan)?;
+    if is_applied {
+        vip::apply(&mut context.env(), &plan, detail)?;
+    }
+
+    let is_in_effect = (is_applied || !has_steps) && plan.keeps_this_host();
+    if call.is_json() {
+        // Before the setup, and after its own removal, this host has no cluster to ask.
+        let cib = if is_in_effect { Some(context.load()?) } else { context.load().ok() };
+        let changed = is_applied || has_steps && call.has(DRY_RUN);
+        out_json(json!({"changed": changed, "virtual_ips": cib.map(described).unwrap_or_default()}));
+    } else if is_in_effect {
+        list(context, &plan.ids)?;
+    }
+    Ok(())
+}
+
+fn is_confirmed(context: &mut Context<'_>, call: &Call, plan: &mut Plan) -> Result<bool, Failure> {
+    if !plan.unconfirmed.is_empty() {
+        return Ok(plan.confirm_removal(&mut context.env())?);
+    }
+    Ok(call.has(YES) || context.env().confirm(VipReport::Confirm)?)
 }
 
 /// Lists the virtual IPs with these ids, or all.
@@ -484,8 +535,13 @@ fn list(context: &mut Context<'_>, only: &[String]) -> Outcome {
 }
 
 fn list_json(context: &mut Context<'_>) -> Outcome {
+    out_json(json!({"virtual_ips": described(context.load()?)}));
+    Ok(())
+}
+
+fn described(cib: xml::Document) -> Vec<serde_json::Value> {
     let mut all = Vec::new();
-    for vip in vip::list(&snapshot::secrets::masked(context.load()?.into())) {
+    for vip in vip::list(&snapshot::secrets::masked(cib.into())) {
         let nodes: Vec<_> =
             vip.health.iter().map(|(node, problems)| json!({"name": node, "problems": problems})).collect();
         all.push(json!({
@@ -497,7 +553,5 @@ fn list_json(context: &mut Context<'_>) -> Outcome {
             "command": vip.command,
         }));
     }
-
-    out_json(json!({"virtual_ips": all}));
-    Ok(())
+    all
 }

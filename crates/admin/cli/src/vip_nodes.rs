@@ -99,17 +99,34 @@ fn find_access(
         return Ok(Access::Tokens);
     }
 
-    let problem = format!("{node} cannot be reached over SSH ({cause}), and pcsd is not authenticated");
-    let ssh_remedy = match Administrator::of_process() {
-        Some(_) => {
-            "Passwords need a terminal, and an SSH agent needs 'sudo --preserve-env=SSH_AUTH_SOCK'".into()
-        }
-        None => format!("For SSH, run 'ssh-copy-id root@{}'", ssh.address(node)),
-    };
+    require_resolvable(ssh.address(node), &cause)?;
+    let problem = refusal(node, ssh.address(node), &cause);
     if context.sink.is_for_people() && may_authenticate {
-        context.info(format!("{problem}. {ssh_remedy}. Trying pcsd instead."));
+        context.info(format!("{problem}. Trying pcsd instead."));
         standalone::authenticate(context, nodes)?;
         return Ok(Access::Password);
     }
-    Err(Failure::error(format!("{problem}. {ssh_remedy}. For pcsd, run 'pcs host auth {}'", nodes.join(" "))))
+    Err(Failure::error(format!("{problem}. For pcsd, run 'pcs host auth {}'", nodes.join(" "))))
+}
+
+/// A password would not help with a name that does not resolve.
+pub(crate) fn require_resolvable(host: &str, cause: &str) -> Result<(), Failure> {
+    if sys::names::address(host).is_ok_and(|found| found.is_empty()) {
+        return Err(Failure::error(format!(
+            "The name {host} does not resolve, and the login has failed ({cause}). Give the hosts by their addresses, as in \
+             --nodes 192.0.2.11,192.0.2.12"
+        )));
+    }
+    Ok(())
+}
+
+/// Why there is no login on a host, and how to get one over SSH.
+pub(crate) fn refusal(node: &str, address: &str, cause: &str) -> String {
+    let remedy = match Administrator::of_process() {
+        Some(_) => {
+            "Passwords need a terminal, and an SSH agent needs 'sudo --preserve-env=SSH_AUTH_SOCK'".into()
+        }
+        None => format!("For SSH, run 'ssh-copy-id root@{address}'"),
+    };
+    format!("{node} cannot be reached over SSH ({cause}), and pcsd is not authenticated. {remedy}")
 }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use admin::cluster::{self, ConfigUpdate, Setup, Startup, Target};
+use admin::cluster::{self, ConfigUpdate, Setup, Startup, Target, conf};
 use admin::procedure::{self, ProcedureReport, attempt, without};
 use admin::resource::{self, Delete, State};
 use admin::{Env, Error, Force, ForceFlag, Report, Severity, host, property, reports};
@@ -31,6 +31,8 @@ reports! {
         Undone = Other("The virtual IP was not set up, and the changes were undone"),
         LeftRunning = Other("The virtual IP was not set up. If the cluster was enabled or started on a node, that was not undone; all other changes were"),
         NotUndone = Other("The virtual IP was not set up, and not all changes could be undone. 'pcs config' shows what is left"),
+        NodesUnchanged = Other("Not all changes of the nodes were made. Remove the cause, and repeat the command"),
+        NodesKept = Other("The nodes were changed as planned, and stay so"),
         Unfinished = Other("The virtual IP is configured, but a later step has failed. Repeat the command to finish"),
     }
 }
@@ -56,12 +58,52 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan, detail: Detail) -> Result<(), Error
     if matches!(plan.steps.first(), Some(Step::SetUpCluster(_))) && env.paths.has_cluster() {
         return Err(Error::failed(EditReport::Outdated));
     }
+    plan.require_confirmed()?;
     env.force = Force::default();
 
-    let verified = plan.steps.iter().rposition(|step| {
+    let count = plan.steps.iter().take_while(|step| matches!(step, Step::ChangeNodes(_))).count();
+    let (of_nodes, others) = plan.steps.split_at(count);
+    change_nodes(env, of_nodes, detail)?;
+    if let Err(error) = configure(env, others, detail) {
+        if !of_nodes.is_empty() {
+            env.warn(ApplyReport::NodesKept);
+        }
+        return Err(error);
+    }
+
+    if plan.keeps_this_host() { without(env, is_detail, |env| env.wait(SETTLE)) } else { Ok(()) }
+}
+
+fn change_nodes(env: &mut Env<'_>, steps: &[Step], detail: Detail) -> Result<(), Error> {
+    let mut renewed = Vec::new();
+    for step in steps {
+        let Step::ChangeNodes(change) = step else { continue };
+        if change.removes_this_host() {
+            exchange_tokens(env, &mut renewed);
+        }
+        if let Err(error) = run_all(env, std::slice::from_ref(step), detail, &mut Vec::new()) {
+            exchange_tokens(env, &mut renewed);
+            env.fail(error.into_reports());
+            return Err(Error::failed(ApplyReport::NodesUnchanged));
+        }
+        renewed.extend(change.renewed());
+    }
+    exchange_tokens(env, &mut renewed);
+    Ok(())
+}
+
+fn exchange_tokens(env: &mut Env<'_>, renewed: &mut Vec<String>) {
+    if !renewed.is_empty() && env.paths.has_cluster() {
+        new_cluster::authenticate(env, &std::mem::take(renewed));
+    }
+}
+
+/// Runs the steps for the virtual IPs, and for a new cluster.
+fn configure(env: &mut Env<'_>, steps: &[Step], detail: Detail) -> Result<(), Error> {
+    let verified = steps.iter().rposition(|step| {
         matches!(step, Step::AwaitStart(_) | Step::Recheck { .. } | Step::VerifyHolders { .. })
     });
-    let (reversible, rest) = plan.steps.split_at(verified.map_or(0, |index| index + 1));
+    let (reversible, rest) = steps.split_at(verified.map_or(0, |index| index + 1));
     let mut begun = Vec::new();
     if let Err(error) = run_all(env, reversible, detail, &mut begun) {
         env.fail(error.into_reports());
@@ -79,14 +121,14 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan, detail: Detail) -> Result<(), Error
         }));
     }
 
-    if plan.steps.iter().any(|step| matches!(step, Step::SetUpCluster(_) | Step::StartCluster)) {
-        new_cluster::authenticate(env);
+    if steps.iter().any(|step| matches!(step, Step::SetUpCluster(_) | Step::StartCluster)) {
+        new_cluster::authenticate(env, &conf::members(env.paths)?);
     }
     if let Err(error) = run_all(env, rest, detail, &mut begun) {
         env.fail(error.into_reports());
         return Err(Error::failed(ApplyReport::Unfinished));
     }
-    without(env, is_detail, |env| env.wait(SETTLE))
+    Ok(())
 }
 
 pub(super) fn is_detail(report: &Report) -> bool {
@@ -157,6 +199,7 @@ fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
             // The plan has explained what this means.
             without(env, |report| !report.is_error(), |env| property::set(env, &fast::new_properties()))
         }
+        Step::ChangeNodes(change) => change.run(env),
         Step::SetTotem { options, .. } => set_totem(env, options),
         Step::Edit(edit) => save(env, &[edit]).map(drop),
         Step::AwaitChecks(checks) => {

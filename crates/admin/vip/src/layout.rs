@@ -48,7 +48,7 @@ reports! {
 /// An address, with what the nodes have reported about it.
 #[derive(Debug, Clone)]
 pub(super) struct Placed {
-    /// It has no interface if the nodes' names for that differ.
+    /// It has no interface unless one was given.
     pub address: Address,
     /// The nodes have addresses of their own on the interface.
     pub is_configured: bool,
@@ -369,7 +369,9 @@ impl Builder<'_> {
             // A shared check keeps its first owner.
             OWNER => found.meta(OWNER).is_none(),
             // The majority rule keeps a stricter value of the administrator's.
-            _ if name == WITHOUT_QUORUM.0 => self.layout.quorum == QuorumRule::AnyNode || !vip::needs_quorum(found),
+            _ if name == WITHOUT_QUORUM.0 => {
+                self.layout.quorum == QuorumRule::AnyNode || !vip::needs_quorum(found)
+            }
             _ => false,
         };
         wanted.parameters.0.retain(|pair| !current.parameters.0.contains(pair));

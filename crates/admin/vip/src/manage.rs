@@ -96,7 +96,7 @@ pub(super) fn node_named(nodes: &[String], name: &str) -> Result<String, Error> 
     }
 }
 
-fn problems(cib: &Document, node: &str, vip: &vip::VirtualIp<'_>) -> Vec<String> {
+pub(super) fn problems(cib: &Document, node: &str, vip: &vip::VirtualIp<'_>) -> Vec<String> {
     if !status::is_member(cib, node) {
         return vec!["offline".into()];
     }

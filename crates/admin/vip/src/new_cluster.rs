@@ -1,5 +1,6 @@
 //! The cluster that `relevo vip add --nodes` creates.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use admin::cluster::{self, NewNode, conf};
@@ -11,13 +12,13 @@ use cib_model::resource::Resource;
 use cib_model::{properties, status};
 use xml::Document;
 
+use super::Step;
 use super::site::SiteReport;
 use super::survey::Survey;
-use super::Step;
 
 pub(super) const NAME: &str = snapshot::ring_settings::VIP_CLUSTER;
 /// The UDP port of the first link. Each further link has the next one.
-const FIRST_PORT: usize = 5405;
+pub(super) const FIRST_PORT: usize = 5405;
 /// The start of the cluster has waited for the nodes already.
 const MEMBERSHIP_TIMEOUT_S: u64 = 10;
 const LINK_TIMEOUT_S: u64 = 8;
@@ -92,9 +93,9 @@ pub(super) fn verify(env: &mut Env<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// After a setup over SSH, lets pcs, `relevo doctor` and the web UI reach all nodes. The cluster works without that.
-pub(super) fn authenticate(env: &mut Env<'_>) {
-    if env.paths.ssh.is_some() && !procedure::attempt(env, host::auth_over_ssh) {
+/// After a setup or a change of the nodes over SSH, lets pcs, `relevo doctor` and the web UI reach all nodes. The cluster works without that.
+pub(super) fn authenticate(env: &mut Env<'_>, changed: &[String]) {
+    if env.paths.ssh.is_some() && !procedure::attempt(env, |env| host::auth_over_ssh(env, changed)) {
         env.warn(FormationReport::NotAuthenticated);
     }
 }
@@ -118,16 +119,15 @@ pub(super) fn is_unfinished(env: &Env<'_>, live: Option<&Document>) -> bool {
     stored.ok().is_none_or(|cib| is_untouched(&cib))
 }
 
-/// The addresses of the nodes on each link: those of their names, and those in the network of a virtual IP. With only the
-/// first, its failure would give the address to two nodes that can still reach each other.
-fn links(hosts: &[Host], local: &str, surveys: &[(String, Survey)]) -> Vec<Vec<IpAddr>> {
-    let named = |host: &Host| network::resolve(&host.address).first().copied();
-    let resolve = |host: &Host| match named(host) {
-        // Debian resolves a host's own name to a loopback address.
-        None if host.name == local => network::source_address(hosts.iter().find_map(named)?),
-        found => found,
-    };
-    let mut links = Vec::from_iter(hosts.iter().map(resolve).collect::<Option<Vec<_>>>());
+/// The addresses of the nodes on each link: those `in_use` between them, and those in the network of a virtual IP. With only
+/// the first, its failure would give the address to two nodes that can still reach each other.
+pub(super) fn links(
+    hosts: &[Host],
+    in_use: &BTreeMap<String, IpAddr>,
+    surveys: &[(String, Survey)],
+) -> Vec<Vec<IpAddr>> {
+    let first: Option<Vec<IpAddr>> = hosts.iter().map(|host| in_use.get(&host.name).copied()).collect();
+    let mut links = Vec::from_iter(first);
 
     let count = surveys.first().map_or(0, |(_, survey)| survey.places.len());
     for index in 0..count {
@@ -196,7 +196,7 @@ pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey
         return Err(Error::failed(SiteReport::NoCluster));
     };
 
-    let links = links(hosts, local, surveys);
+    let links = links(hosts, &network::addresses_in_use(env, hosts)?, surveys);
     let mut plan = cluster::Plan { name: NAME.into(), ..Default::default() };
     for (at, host) in hosts.iter().enumerate() {
         let mut addresses: Vec<String> =

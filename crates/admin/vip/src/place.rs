@@ -12,24 +12,19 @@ reports! {
     }
 }
 
-/// In the order of the request. `node_count` includes the nodes that were not surveyed.
-pub(super) fn addresses(candidate: &Candidate<'_>, node_count: usize) -> Result<Vec<Placed>, Error> {
+/// In the order of the request.
+pub(super) fn addresses(candidate: &Candidate<'_>) -> Result<Vec<Placed>, Error> {
     let given = candidate.wanted.addresses.iter().enumerate();
-    given.map(|(index, address)| place(address, index, candidate, node_count)).collect()
+    given.map(|(index, address)| place(address, index, candidate)).collect()
 }
 
 /// Fills in what the user has not given: from the configured address, which then need not restart, or from the nodes.
-fn place(
-    given: &Address,
-    index: usize,
-    candidate: &Candidate<'_>,
-    node_count: usize,
-) -> Result<Placed, Error> {
+/// An interface is never taken from the nodes, because its name may change.
+fn place(given: &Address, index: usize, candidate: &Candidate<'_>) -> Result<Placed, Error> {
     let surveys = &candidate.surveys;
     let existing = candidate.existing();
     let existing = existing.as_ref();
     let found: Vec<_> = surveys.iter().filter_map(|(_, survey)| survey.places.get(index)?.as_ref()).collect();
-    let is_complete = found.len() == node_count;
     let configured = existing.and_then(|vip| vip.addresses().find(|(_, ip)| *ip == given.ip));
     let configured = configured.map(|(resource, ip)| Address::of(resource, ip));
     let mut address = given.clone();
@@ -44,9 +39,6 @@ fn place(
             return Err(Error::failed(PlaceReport::PrefixesDiffer { ip: given.ip.to_string() }));
         }
         address.prefix = Some(first.prefix);
-        if is_complete && found.iter().all(|place| place.interface == first.interface) {
-            address.interface = Some(first.interface.clone());
-        }
     }
 
     // A node that has lost its own address just now must not end the check for that.

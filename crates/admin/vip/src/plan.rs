@@ -2,7 +2,7 @@
 //! order the steps. The import from keepalived and the conversion of the legacy layout call the same stages.
 
 use admin::report::common;
-use admin::{Env, Error, ForceFlag, reports};
+use admin::{Env, Error, ForceFlag, Report, reports};
 use cib_model::id;
 use cib_model::resource::Resource;
 use cib_model::vip::{self, VirtualIp};
@@ -16,10 +16,15 @@ use super::manage::{self, ManageReport, node_named};
 use super::request::{Address, Wanted};
 use super::site::Site;
 use super::survey::{self, Question, Surveys, failures};
-use super::{QuorumRule, Request, Step, fast, new_cluster, notes, place, quorum};
+use super::{QuorumRule, Request, Step, fast, members, new_cluster, notes, place, quorum, repair};
 
 reports! {
     enum PlanReport {
+        Removes { nodes: String } = Other("This removes {nodes} from the cluster"),
+        Unnamed { nodes: String } = Other(
+            "The named hosts are already in a cluster with {nodes}, which --nodes lacks. Complete the list, or confirm the removal \
+             with --remove-node {nodes}"
+        ),
         FastWithFencing = Other("The fast timeouts would get a node fenced for a stall of {} ms, so they are only for clusters without fencing", FAST_TOKEN_MS),
         Taken { ip: String, id: String } = Other("'{id}' already exists and has the address {ip}. Change it, or first run 'relevo vip remove {id}'"),
     }
@@ -33,6 +38,40 @@ pub struct Plan {
     pub steps: Vec<Step>,
     /// What the steps do, and what the user should know before agreeing, in plain sentences.
     pub notes: Vec<String>,
+    /// The members that the steps remove although [`Request::removed_nodes`] lacks them. The plan cannot be applied before
+    /// [`Plan::confirm_removal`].
+    pub unconfirmed: Vec<String>,
+}
+
+impl Plan {
+    /// Asks the user about [`Plan::unconfirmed`], and returns the answer. No option answers in advance, because the list of
+    /// nodes in a script may be outdated.
+    ///
+    /// # Errors
+    /// If there is no user to ask.
+    pub fn confirm_removal(&mut self, env: &mut Env<'_>) -> Result<bool, Error> {
+        let question = Report::warning(PlanReport::Removes { nodes: self.unconfirmed.join(" and ") });
+        match env.reporter.confirm(&question) {
+            Some(true) => self.unconfirmed.clear(),
+            Some(false) => return Ok(false),
+            None => self.require_confirmed()?,
+        }
+        Ok(true)
+    }
+
+    /// # Errors
+    /// If it removes a member without the user's confirmation.
+    pub fn require_confirmed(&self) -> Result<(), Error> {
+        if self.unconfirmed.is_empty() {
+            return Ok(());
+        }
+        Err(Error::failed(PlanReport::Unnamed { nodes: self.unconfirmed.join(",") }))
+    }
+
+    /// Whether this host is a member of the cluster afterwards.
+    pub fn keeps_this_host(&self) -> bool {
+        !matches!(self.steps.last(), Some(Step::ChangeNodes(change)) if change.removes_this_host())
+    }
 }
 
 /// Inspects the nodes and works out what to do. Nothing is changed.
@@ -41,12 +80,14 @@ pub struct Plan {
 /// If the request is invalid, a node does not answer or cannot serve the address, or the configuration contradicts it.
 pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
     let wanted = request.wanted()?;
-    let mut planner = Planner::new(Site::find(env, &request.nodes)?);
+    let mut planner = Planner::new(Site::declared(env, &wanted)?);
     env.settle(judge::circular_checks(&wanted))?;
 
     let candidate = planner.survey(env, wanted)?;
     env.settle(judge::problems(&candidate, &Predecessor::default()))?;
+    planner.change_nodes(env, &candidate)?;
     planner.place(env, &candidate, Variant::default())?;
+    planner.enable_parts(&candidate.id)?;
     Ok(planner.finish(Insertions::default()))
 }
 
@@ -95,11 +136,22 @@ pub(super) struct Planner {
     pub ids: Vec<String>,
     pub notes: Vec<String>,
     last: Vec<Step>,
+    /// The removal of running nodes, which follows all other steps.
+    retirement: Option<Step>,
+    unconfirmed: Vec<String>,
 }
 
 impl Planner {
     pub fn new(site: Site) -> Planner {
-        Planner { site, changes: Changes::default(), ids: Vec::new(), notes: Vec::new(), last: Vec::new() }
+        Planner {
+            site,
+            changes: Changes::default(),
+            ids: Vec::new(),
+            notes: Vec::new(),
+            last: Vec::new(),
+            retirement: None,
+            unconfirmed: Vec::new(),
+        }
     }
 
     /// Has each node that is online inspect its network and try the checks.
@@ -113,6 +165,26 @@ impl Planner {
 
         let surveys = survey::ask(env, &self.site.hosts, &Question::Survey(Box::new(request.clone())))?;
         Ok(Candidate { wanted, id, preferred, surveys, before: self.site.cib.clone() })
+    }
+
+    /// Plans to give a running cluster the named nodes.
+    fn change_nodes(&mut self, env: &mut Env<'_>, candidate: &Candidate<'_>) -> Result<(), Error> {
+        let Some(roster) = &self.site.roster else { return Ok(()) };
+        let changes = members::plan(env, roster, candidate)?;
+        self.unconfirmed = roster.unconfirmed(&candidate.wanted.request.removed_nodes);
+
+        let step = |change| Step::ChangeNodes(Box::new(change));
+        self.site.steps.extend(changes.first.into_iter().map(step));
+        self.retirement = changes.last.map(step);
+        Ok(())
+    }
+
+    fn enable_parts(&mut self, id: &str) -> Result<(), Error> {
+        for (part, edit) in repair::enable_parts(&mut self.site.cib, id)? {
+            self.notes.push(format!("Enable {part}, which is disabled."));
+            self.changes.main.push(edit);
+        }
+        Ok(())
     }
 
     /// Plans the resources and constraints of a virtual IP, and the cluster for it if there is none.
@@ -131,7 +203,7 @@ impl Planner {
         let layout = Layout {
             id: &candidate.id,
             wanted,
-            places: place::addresses(candidate, self.site.nodes.len())?,
+            places: place::addresses(candidate)?,
             preferred: candidate.preferred.clone(),
             saved_token: self.plan_timeouts(candidate),
             has_fencing: self.site.has_fencing,
@@ -212,12 +284,13 @@ impl Planner {
         steps.extend(adoption.into_iter().map(Step::Edit));
         steps.extend(own.cleanup);
         steps.extend(self.last);
+        steps.extend(self.retirement);
 
         let conf = fast::conf_after(self.site.conf.as_ref(), &steps);
         let detection = fast::detection_note(&conf, moves_only_addresses);
         self.notes.extend(notes::of_cluster(&self.site, detection, &role_checks));
         let notes = steps.iter().filter_map(Step::summary).chain(self.notes).collect();
-        Plan { ids: self.ids, steps, notes }
+        Plan { ids: self.ids, steps, notes, unconfirmed: self.unconfirmed }
     }
 }
 

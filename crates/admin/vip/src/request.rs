@@ -82,8 +82,14 @@ pub struct Request {
     /// Each is `IP[/PREFIX][@INTERFACE[:LABEL]]`.
     pub addresses: Vec<String>,
     pub id: Option<String>,
-    /// The nodes of the cluster that is created if there is none.
+    /// The nodes that the cluster is to have, as names of known hosts. Empty to keep the present ones.
     pub nodes: Vec<String>,
+    /// The addresses by which the user has given some of them.
+    #[serde(default)]
+    pub node_addresses: BTreeMap<String, IpAddr>,
+    /// The members whose removal the user has confirmed. `nodes` must not have them.
+    #[serde(default)]
+    pub removed_nodes: Vec<String>,
     /// For the addresses that name none.
     pub interface: Option<String>,
     /// Further interfaces that must be up.
@@ -502,6 +508,9 @@ impl Request {
         let needs = |option, other| Err(RequestReport::Needs { option, other });
         if self.addresses.is_empty() {
             return needs("A virtual IP", "an address");
+        }
+        if !self.removed_nodes.is_empty() && self.nodes.is_empty() {
+            return needs("--remove-node", "--nodes, with the nodes that stay");
         }
         if self.prefer_delay.is_some() && self.prefer.is_none() {
             return needs("--prefer-delay", "--prefer");

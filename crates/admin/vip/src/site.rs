@@ -9,15 +9,19 @@ use status::protection::Verdict;
 use xml::Document;
 
 use super::manage::{self, node_named};
+use super::members::Roster;
+use super::request::Wanted;
 use super::{Step, new_cluster};
 
 reports! {
     pub(super) enum SiteReport {
         NoCluster = Other("This host is in no cluster. To create one, name its nodes, including this host, with --nodes"),
         OtherNodes { members: String } = Other(
-            "This host is already in a cluster of {members}; omit --nodes to add the address to it. To add a node, use 'pcs cluster node add'"
+            "This host is already in a cluster of {members}; omit --nodes to keep them. Only 'relevo vip add' changes the nodes, \
+             and only while the cluster runs on one of them"
         ),
         Offline { node: String } = Other("{node} is offline and was not inspected. It needs this release of Relevo, and the same services"),
+        Silent { node: String } = Other("{node} is offline and does not answer. If it has a new address, give that in --nodes"),
         NoDevices = Other(
             "Fencing is enabled but there is no fence device, so no resource can start. Set it up with 'relevo protect', or \
              accept the risk with 'pcs property set stonith-enabled=false'"
@@ -35,9 +39,33 @@ pub(super) struct Site {
     pub has_fencing: bool,
     /// What the cluster itself needs before a virtual IP is configured.
     pub steps: Vec<Step>,
+    /// Its hosts, if the request declares the nodes of a running cluster.
+    pub roster: Option<Roster>,
 }
 
 impl Site {
+    /// The running cluster of the named nodes, as it will be with exactly those. Otherwise as [`Site::find`].
+    pub fn declared(env: &mut Env<'_>, wanted: &Wanted<'_>) -> Result<Site, Error> {
+        env.need_live()?;
+        remote::require_cluster_scope(env)?;
+        let Some(roster) = Roster::find(env, wanted)? else { return Site::find(env, &wanted.request.nodes) };
+
+        for node in roster.absent() {
+            env.warn(SiteReport::Silent { node });
+        }
+        let mut site = Site {
+            conf: Some(roster.conf.clone()),
+            cib: roster.cib.clone(),
+            nodes: roster.named.clone(),
+            hosts: roster.hosts(),
+            has_fencing: false,
+            steps: Vec::new(),
+            roster: Some(roster),
+        };
+        site.check_cluster()?;
+        Ok(site)
+    }
+
     /// The cluster of this host, or else the one that `nodes` are to form.
     pub fn find(env: &mut Env<'_>, nodes: &[String]) -> Result<Site, Error> {
         env.need_live()?;
@@ -52,6 +80,7 @@ impl Site {
             hosts,
             has_fencing: false,
             steps: Vec::new(),
+            roster: None,
         };
         let Some(conf) = &site.conf else { return Ok(site) };
 
@@ -61,19 +90,23 @@ impl Site {
             site.steps = vec![Step::StartCluster, Step::DisableFencing];
         } else {
             site.cib = loaded?;
-            site.check_cluster(env)?;
+            site.check_cluster()?;
+            site.skip_offline_nodes(env);
         }
         Ok(site)
     }
 
-    fn check_cluster(&mut self, env: &mut Env<'_>) -> Result<(), Error> {
+    fn check_cluster(&mut self) -> Result<(), Error> {
         manage::require_no_maintenance(&self.cib)?;
         self.has_fencing = property::in_effect(&self.cib).is_on("fencing-enabled");
         let protection = status::protection(&ClusterState::read(self.cib.clone(), &Settings::default()));
         if self.has_fencing && protection.is_some_and(|found| found.verdict == Verdict::NoDevices) {
             return Err(Error::failed(SiteReport::NoDevices));
         }
+        Ok(())
+    }
 
+    fn skip_offline_nodes(&mut self, env: &mut Env<'_>) {
         // While the cluster is forming, no node is a member yet.
         let is_member = |name: &str| cib_model::status::is_member(&self.cib, name);
         if self.nodes.iter().any(|name| is_member(name)) {
@@ -81,7 +114,6 @@ impl Site {
                 env.warn(SiteReport::Offline { node: host.name });
             }
         }
-        Ok(())
     }
 }
 

@@ -8,9 +8,9 @@ use admin::procedure::words;
 use base::shell::word;
 use cib_model::Pairs;
 
-use super::Request;
 use super::edit::Edit;
 use super::keepalived::Holder;
+use super::{NodeChange, Request};
 
 /// `Display` gives the command.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,6 +18,8 @@ pub enum Step {
     SetUpCluster(Box<cluster::Plan>),
     /// Continues an interrupted setup.
     StartCluster,
+    /// It comes before or after all other steps, and a failure of those does not undo it.
+    ChangeNodes(Box<NodeChange>),
     /// Only for a cluster that `relevo vip` has created, and that is still empty.
     DisableFencing,
     SetTotem {
@@ -65,6 +67,7 @@ impl Step {
                 Some(format!("Create a cluster of {}.", nodes.join(" and ")))
             }
             Step::StartCluster => Some("Start the cluster, whose setup was interrupted.".into()),
+            Step::ChangeNodes(change) => Some(change.summary()),
             _ => None,
         }
     }
@@ -73,6 +76,7 @@ impl Step {
     pub(super) fn progress(&self) -> Option<&'static str> {
         match self {
             Step::SetUpCluster(_) | Step::StartCluster => Some("Starting the cluster"),
+            Step::ChangeNodes(change) => Some(change.progress()),
             Step::AwaitChecks(_) => Some("Waiting for the checks"),
             Step::AwaitStart(_) => Some("Waiting for the address"),
             _ => None,
@@ -103,6 +107,7 @@ impl fmt::Display for Step {
             Step::StartCluster => f.write_str("pcs cluster enable --all && pcs cluster start --all --wait"),
             Step::DisableFencing => write!(f, "pcs property set{}", words(&super::fast::new_properties())),
             Step::SetTotem { options, .. } => write!(f, "pcs cluster config update totem{}", words(options)),
+            Step::ChangeNodes(change) => change.fmt(f),
             Step::Edit(edit) => edit.fmt(f),
             Step::AwaitChecks(_) | Step::AwaitStart(_) => f.write_str("pcs status wait"),
             Step::Recheck { .. } => f.write_str("relevo vip   # the checks must pass without keepalived"),

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use admin::remote::{Body, Host};
+use admin::remote::{Body, Host, RequestReport};
 use admin::{Env, Error, Paths, procedure, reports};
 use agents::command_line::CommandLine;
 use agents::healthcheck::{Check, DEFAULT_TIMEOUT_MS, own_addresses};
@@ -17,6 +17,7 @@ use sys::rtnl::{self, Link, Rtnl};
 
 use super::Request;
 use super::keepalived::{Control, daemon};
+use super::members::{self, Standing};
 use super::request::{Address, Wanted};
 
 /// The pcsd call that answers a [`Question`], given as `data_json`.
@@ -38,6 +39,10 @@ pub enum Question {
     LegacySurvey(super::legacy_survey::Question),
     InspectKeepalived(PathBuf),
     ControlKeepalived(Control),
+    /// The host's place in a cluster.
+    Standing,
+    /// The configuration and the keys of its cluster, for a host that is to join it.
+    Description,
 }
 
 impl Question {
@@ -57,6 +62,8 @@ impl Question {
                 json!(daemon::inspect(file).map_err(|error| error.to_string()))
             }
             Question::ControlKeepalived(control) => json!(control.run().map_err(|error| error.to_string())),
+            Question::Standing => json!(Standing::of_this_host(paths)),
+            Question::Description => json!(members::describe(paths)),
         };
         answer.to_string()
     }
@@ -77,6 +84,15 @@ pub(super) fn ask<T: serde::de::DeserializeOwned>(
         }
     }
     Ok(answers)
+}
+
+pub(super) fn ask_one<T: serde::de::DeserializeOwned>(
+    env: &mut Env<'_>,
+    host: &Host,
+    question: &Question,
+) -> Result<T, Error> {
+    let answer = ask(env, std::slice::from_ref(host), question)?.pop().map(|(_, answer)| answer);
+    answer.ok_or_else(|| Error::failed(RequestReport::NoResponse { node: host.name.clone() }))
 }
 
 pub(super) fn failures(surveys: &Surveys, check: usize) -> Vec<&Problem> {

@@ -124,7 +124,7 @@ impl Client {
             let begin = Instant::now();
             let mut tasks = tokio::task::JoinSet::new();
             for call in calls {
-                match &self.ssh {
+                match self.ssh.as_ref().filter(|ssh| !ssh.through_pcsd.contains_key(&call.host.name)) {
                     Some(ssh) => tasks.spawn(perform_over_ssh(ssh.clone(), call)),
                     None => tasks.spawn(perform(call)),
                 };

@@ -63,6 +63,8 @@ pub struct Ssh {
     pub options: Vec<String>,
     /// Let the remote command use this user's SSH agent.
     pub forwards_agent: bool,
+    /// The hosts that are reached through their pcsd instead, by name.
+    pub through_pcsd: BTreeMap<String, Host>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -97,7 +99,8 @@ pub fn host_key_policy(settings: &str) -> &str {
     }
 }
 
-fn is_own(address: &str) -> bool {
+/// Whether the text is one of this host's IP addresses.
+pub fn is_own(address: &str) -> bool {
     let Ok(ip) = address.parse::<IpAddr>() else { return false };
     let own = sys::rtnl::Rtnl::open().and_then(|mut rtnl| rtnl.addresses());
     own.is_ok_and(|own| own.iter().any(|own| own.ip == ip))
@@ -108,7 +111,8 @@ pub fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }
 
-fn short(name: &str) -> String {
+/// A host's name without its domain.
+pub fn short(name: &str) -> String {
     name.split('.').next().unwrap_or(name).to_ascii_lowercase()
 }
 
@@ -194,6 +198,9 @@ impl Ssh {
         if let Some(address) = self.addresses.remove(host) {
             self.addresses.insert(name.into(), address);
         }
+        if let Some(known) = self.through_pcsd.remove(host) {
+            self.through_pcsd.insert(name.into(), Host { name: name.into(), ..known });
+        }
         if self.local == host {
             self.local = name.into();
         }
@@ -212,6 +219,7 @@ impl Ssh {
                 Host { address: address.clone(), token: TOKEN.into(), ..Host::unknown(name) },
             );
         }
+        known.hosts.extend(self.through_pcsd.clone());
         known
     }
 

@@ -5,8 +5,9 @@ use std::net::IpAddr;
 use std::slice;
 
 use corosync_conf::Section;
+use snapshot::ring_settings::VIP_CLUSTER;
 
-use super::{NewNode, Startup, conf, destroy, membership, startup};
+use super::{NewNode, Origin, Startup, conf, destroy, duplicates, membership, startup};
 use crate::host::{firewall, network};
 use crate::procedure::{self, ProcedureReport, attempt};
 use crate::quorum_state::QuorumState;
@@ -44,12 +45,34 @@ reports! {
 
 /// The address for a node that was given none. If the members have literal addresses, they may be unable to resolve names, and
 /// the new host may resolve its own to a loopback address.
-pub(super) fn default_address(conf: &Section, host: &Host) -> String {
+fn default_address(conf: &Section, host: &Host) -> String {
     let literal = conf.nodes().find_map(|node| node.addresses().next()?.1.parse::<IpAddr>().ok());
     let resolved = literal.and_then(|other| {
         network::resolve(&host.address).into_iter().find(|ip| ip.is_ipv4() == other.is_ipv4())
     });
     resolved.map_or_else(|| host.address.clone(), |ip| ip.to_string())
+}
+
+/// The addresses for a node that was given none. The user has not chosen the links of a cluster that `relevo vip` has created,
+/// so there the node gets, for each link, the address from which it reaches the others.
+pub(super) fn default_addresses(
+    env: &mut Env<'_>,
+    conf: &Section,
+    host: &Host,
+) -> Result<Vec<String>, Error> {
+    if conf.cluster_name() == Some(VIP_CLUSTER) {
+        let member = |link| conf.nodes().find_map(|node| node.address(link)?.parse().ok());
+        let peers = conf.links().into_iter().filter_map(member).collect();
+        let question = network::Question { peers, ..network::Question::default() };
+
+        let networks = network::ask(env, slice::from_ref(host), &question)?;
+        let own = networks.values().flat_map(|network| network.sources.iter().flatten());
+        let own: Vec<String> = own.map(IpAddr::to_string).collect();
+        if own.len() == conf.links().len() && duplicates(&own).is_empty() {
+            return Ok(own);
+        }
+    }
+    Ok(vec![default_address(conf, host)])
 }
 
 /// Corosync would wait for an address that its host does not have.
@@ -71,9 +94,9 @@ pub(super) fn check_addresses(
 }
 
 /// The vote of the new node counts before that node can cast it.
-pub(super) fn check_quorum(conf: &Section) -> Option<Report> {
-    // A Corosync that does not answer fails the reload, and the addition is undone.
-    let state = QuorumState::local().ok()??;
+pub(super) fn check_quorum(origin: &Origin) -> Option<Report> {
+    let conf = &origin.conf;
+    let state = origin.quorum.as_ref().filter(|_| origin.needs_quorum)?;
     let votes: u32 = conf.nodes().map(|node| node.votes()).sum();
     let is_lost = state.member_count() < conf.nodes().count() && state.is_lost_among(votes + 1);
     is_lost.then(|| Report::forceable(AdmissionReport::QuorumLoss))
@@ -84,6 +107,8 @@ pub(super) struct Admission<'a> {
     /// The present nodes that respond.
     pub members: &'a [Host],
     pub before: &'a Section,
+    /// The cluster without the node, if that gets other addresses. Corosync reloads those only for a node that it does not list.
+    pub between: Option<&'a Section>,
     pub after: &'a Section,
     pub is_cluster_stopped: bool,
 }
@@ -115,7 +140,14 @@ impl Admission<'_> {
     }
 
     fn configure(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        self.unlist(env)?;
         conf::distribute(env, self.after, &[self.members, slice::from_ref(self.host)].concat())?;
+        self.reload(env)
+    }
+
+    fn unlist(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        let Some(between) = self.between else { return Ok(()) };
+        conf::distribute(env, between, self.members)?;
         self.reload(env)
     }
 
@@ -152,11 +184,14 @@ impl Admission<'_> {
 
     /// Returns whether the members have their earlier configuration again.
     fn undo(&self, env: &mut Env<'_>) -> bool {
+        attempt(env, |env| self.unlist(env));
         let is_distributed = attempt(env, |env| conf::distribute(env, self.before, self.members));
         let is_reloaded = attempt(env, |env| self.reload(env));
-        attempt(env, |env| {
-            membership::remove_from_cib_on(env, self.members, slice::from_ref(&self.host.name))
-        });
+        if self.before.node_names().all(|name| name != self.host.name) {
+            attempt(env, |env| {
+                membership::remove_from_cib_on(env, self.members, slice::from_ref(&self.host.name))
+            });
+        }
         is_distributed && is_reloaded
     }
 }

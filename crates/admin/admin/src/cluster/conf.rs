@@ -228,7 +228,7 @@ fn stopped_hosts(env: &mut Env<'_>, hosts: &[Host]) -> Result<Vec<String>, Error
 }
 
 /// Makes the running nodes reload the file. One node is enough: its Corosync tells the others.
-pub(crate) fn reload_on(env: &mut Env<'_>, hosts: &[Host]) -> Result<(), Error> {
+pub fn reload_on(env: &mut Env<'_>, hosts: &[Host]) -> Result<(), Error> {
     let (mut has_failed, mut stopped) = (false, Vec::new());
     for (at, host) in hosts.iter().enumerate() {
         let node = host.name.clone();

@@ -38,6 +38,16 @@ reports! {
     }
 }
 
+impl HostCheckReport {
+    /// Whether it says that a host belongs to a cluster already.
+    pub(super) fn is_about_use(&self) -> bool {
+        matches!(
+            self,
+            Self::ServicesRunning { .. } | Self::ConfigurationExists { .. } | Self::WillBeDestroyed
+        )
+    }
+}
+
 /// The responses to `check_host`, by host name.
 type States = BTreeMap<String, Value>;
 

@@ -117,8 +117,11 @@ pub fn add(env: &mut Env<'_>, link: &Link) -> Result<(), Error> {
         }));
     }
     // An explicit file belongs to no running cluster.
-    let remotes =
-        if env.is_explicit_corosync_conf { Vec::new() } else { membership::remote_nodes(env, &mut issues) };
+    let remotes = if env.is_explicit_corosync_conf {
+        Vec::new()
+    } else {
+        membership::remote_nodes(env.load().ok().as_ref(), &mut issues)
+    };
     check_addresses(
         &conf,
         &link.addresses,

@@ -1,24 +1,24 @@
 //! Adding nodes to an existing cluster and removing them. The cluster may be running.
 
 use cib_model::nodes::{Remote, remotes};
-use corosync_conf::Section;
+use corosync_conf::{Section, address_key};
 use pacemaker_client::{Cib, Place};
 use serde_json::json;
+use xml::Document;
 
 use super::admission::{self, Admission};
 use super::conf::{self, Nameless};
 use super::plan::{self, IpVersion};
-use super::{HostCheckReport, NewNode, PlanReport, Progress, Startup, destroy, hosts, services, setup};
+use super::{
+    HostCheckReport, NewNode, Origin, PlanReport, Progress, Startup, destroy, hosts, services, setup,
+};
 use crate::dry_run::{self, Event};
-use crate::files::FileReport;
 use crate::quorum_state::{self, Loss};
 use crate::remote::{self, Body, File, Host, Remedy, Skip, Step};
 use crate::report::common::node_not_found;
 use crate::report::strings;
 use crate::report::{plural, quoted_list};
-use crate::{
-    Env, Error, Paths, Report, Reports, booth, daemon_calls, dr, host, program, qdevice, reports, sbd,
-};
+use crate::{Env, Error, Report, Reports, booth, daemon_calls, host, program, qdevice, reports, sbd};
 
 reports! {
     pub enum MembershipReport {
@@ -69,8 +69,8 @@ pub struct AddNode {
 }
 
 /// The remote and guest nodes, whose names and addresses a member must not use.
-pub(super) fn remote_nodes(env: &mut Env<'_>, issues: &mut Reports) -> Vec<Remote> {
-    env.load().map(|cib| remotes(&cib)).unwrap_or_else(|_| {
+pub(super) fn remote_nodes(cib: Option<&Document>, issues: &mut Reports) -> Vec<Remote> {
+    cib.map(remotes).unwrap_or_else(|| {
         issues.push(Report::forceable(MembershipReport::RemoteNodesUnknown));
         Vec::new()
     })
@@ -121,31 +121,40 @@ fn check_without_sbd(request: &AddNode) -> Option<Report> {
         .then(|| Report::new(MembershipReport::SbdNotUsed { node: request.node.name.clone(), options }))
 }
 
-/// Appends a node with the lowest free id.
+/// Appends a node with the lowest free id. A node that is listed already keeps its id, and gets the new addresses.
 fn insert(conf: &mut Section, new: &NewNode) {
+    let links = conf.links();
+    if let Some(node) = conf.nodes_mut().find(|node| node.value("name") == Some(&new.name)) {
+        for (link, address) in links.into_iter().zip(&new.addresses) {
+            node.set(&address_key(link), address);
+        }
+        return;
+    }
+
     let is_free = |id: &usize| conf.nodes().all(|node| node.id() != Some(&id.to_string()));
-    let node = plan::node_section(new, (1..).find(is_free).unwrap_or_default(), conf.links());
+    let node = plan::node_section(new, (1..).find(is_free).unwrap_or_default(), links);
     conf.ensure("nodelist").sections.push(node);
     conf.update_two_node();
 }
 
-/// The keys and settings that every node has.
-fn shared_files(paths: &Paths) -> Result<Vec<(File, Vec<u8>)>, Error> {
-    let mut found = Vec::new();
-    for (file, path) in [
-        (File::CorosyncAuthkey, &paths.corosync_authkey),
-        (File::PacemakerAuthkey, &paths.pacemaker_authkey),
-        (File::DisasterRecovery, &paths.pcsd_file(dr::FILE)),
-        (File::Settings, &paths.pcsd_file("pcs_settings.conf")),
-    ] {
-        match std::fs::read(path) {
-            Ok(content) => found.push((file, content)),
-            // A cluster without encryption may have no keys, and most have no settings.
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
-            Err(error) => return Err(Error::failed(FileReport::read_path(&error, path))),
-        }
+/// The cluster's corosync.conf without these nodes.
+fn without(conf: &Section, names: &[String]) -> Section {
+    let mut conf = conf.clone();
+    for list in conf.sections.iter_mut().filter(|section| section.name == "nodelist") {
+        list.sections.retain(|node| !names.iter().any(|name| node.value("name") == Some(name)));
     }
-    Ok(found)
+    conf.prune();
+    conf.update_two_node();
+    conf
+}
+
+/// What is known about a host that is to become a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Applicant {
+    /// It must not be listed, nor belong to any cluster.
+    Unknown,
+    /// It may be listed, and the caller has verified that its cluster configuration may be erased.
+    Verified,
 }
 
 /// Adds a known host to the cluster.
@@ -154,38 +163,59 @@ fn shared_files(paths: &Paths) -> Result<Vec<(File, Vec<u8>)>, Error> {
 /// When the node conflicts with another, the host is unfit, or a step fails on a host. The members then keep their
 /// configuration.
 pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
-    let mut conf = conf::read(env.paths)?;
+    let origin = Origin::local(env)?;
+    admit(env, &origin, request, Applicant::Unknown)
+}
+
+/// Adds a known host to the cluster of `origin`, or admits one of its nodes again.
+///
+/// # Errors
+/// As [`add_node`].
+pub fn admit(
+    env: &mut Env<'_>,
+    origin: &Origin,
+    request: &AddNode,
+    applicant: Applicant,
+) -> Result<(), Error> {
+    let mut conf = origin.conf.clone();
     let (mut new, mut issues) = (request.node.clone(), Reports::default());
     let host = host::known(env.paths)?.hosts.remove(&new.name);
     match &host {
         None => issues.push(host::not_authenticated(&new.name)),
         Some(host) if new.addresses.is_empty() => {
-            let address = admission::default_address(&conf, host);
+            new.addresses = admission::default_addresses(env, &conf, host)?;
             env.info(HostCheckReport::DefaultAddress {
                 host_name: host.name.clone(),
-                address: address.clone(),
+                address: new.addresses.join("', '"),
             });
-            new.addresses.push(address);
         }
         Some(_) => {}
     }
-    let used: Vec<String> =
-        remote_nodes(env, &mut issues).into_iter().flat_map(|node| [node.name, node.address]).collect();
-    check_new(&conf, &used, &new, &mut issues);
+
+    let is_return = applicant == Applicant::Verified && conf.node_names().any(|name| name == new.name);
+    let others = if is_return { without(&conf, std::slice::from_ref(&new.name)) } else { conf.clone() };
+    let remotes = remote_nodes(origin.cib.as_ref(), &mut issues);
+    let used: Vec<String> = remotes.into_iter().flat_map(|node| [node.name, node.address]).collect();
+    check_new(&others, &used, &new, &mut issues);
     let joining = sbd::Joining::new(env.paths, request, &mut issues)?;
     if joining.is_none() {
         issues.extend(check_without_sbd(request));
     }
     issues.extend(request.startup.check());
-    issues.extend(admission::check_quorum(&conf));
+    if !is_return {
+        issues.extend(admission::check_quorum(origin));
+    }
     let qnetd = qdevice::client::server(env.paths, &conf)?;
     issues.extend(
         qnetd.iter().filter(|server| server.token.is_empty()).map(|server| host::not_known(&server.name)),
     );
-    let members = conf::hosts(env, &conf, Nameless::Refused)?;
+    let members = origin.present(&conf::hosts(env, &others, Nameless::Refused)?);
     let Some(host) = host else { return env.settle(issues) };
     let new_hosts = [host.clone()];
     hosts::check(env, &new_hosts, &mut issues)?;
+    if applicant == Applicant::Verified {
+        issues.0.retain(|issue| !issue.kind().is_some_and(HostCheckReport::is_about_use));
+    }
     if request.startup.start && issues.0.iter().all(|issue| issue.forceable || !issue.is_error()) {
         admission::check_addresses(env, &host, &new, &mut issues)?;
     }
@@ -194,10 +224,10 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
     }
     let booth_files = booth::sync::all_files(env, &mut issues);
     env.settle(issues)?;
-    let files = shared_files(env.paths)?;
+    let files = origin.files(env.paths)?;
     let members = remote::online(env, &members, Skip::Absent)?;
-    let before = conf.clone();
     insert(&mut conf, &new);
+    let is_readdressed = is_return && conf != origin.conf;
     let must_be_stopped = sbd::add_tie_breaker(env, &mut conf)?;
     if must_be_stopped {
         conf::require_stopped(env, &members)?;
@@ -229,7 +259,8 @@ pub fn add_node(env: &mut Env<'_>, request: &AddNode) -> Result<(), Error> {
     Admission {
         host: &host,
         members: &members,
-        before: &before,
+        before: &origin.conf,
+        between: is_readdressed.then_some(&others),
         after: &conf,
         is_cluster_stopped: must_be_stopped,
     }
@@ -248,13 +279,22 @@ fn check_tie_breaker(conf: &Section, leaving: &[String]) -> Option<Report> {
 /// # Errors
 /// When a node is unknown, none would be left, quorum would be lost (forceable), or a step fails on a remaining node.
 pub fn remove_nodes(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
-    let mut conf = conf::read(env.paths)?;
-    let members = conf::hosts(env, &conf, Nameless::Refused)?;
+    let origin = Origin::local(env)?;
+    dismiss(env, &origin, names)
+}
+
+/// Removes nodes from the cluster of `origin`.
+///
+/// # Errors
+/// As [`remove_nodes`].
+pub fn dismiss(env: &mut Env<'_>, origin: &Origin, names: &[String]) -> Result<(), Error> {
+    let conf = &origin.conf;
+    let members = conf::hosts(env, conf, Nameless::Refused)?;
     let mut issues = Reports::default();
     for name in names.iter().filter(|name| !conf.node_names().any(|known| known == *name)) {
         issues.push(node_not_found(name).meant(name, conf.node_names()));
     }
-    issues.extend(check_tie_breaker(&conf, names));
+    issues.extend(check_tie_breaker(conf, names));
     let (leaving, remaining): (Vec<Host>, Vec<Host>) =
         members.iter().cloned().partition(|host| names.contains(&host.name));
     if remaining.is_empty() {
@@ -262,7 +302,7 @@ pub fn remove_nodes(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
     }
     env.settle(issues)?;
     remote::require_cluster_scope(env)?;
-    let online = remote::responding(env, &members, Skip::Absent)?;
+    let online = remote::responding(env, &origin.present(&members), Skip::Absent)?;
     let (staying, offline): (Vec<Host>, Vec<Host>) =
         remaining.into_iter().partition(|host| online.contains(host));
     if staying.is_empty() {
@@ -277,16 +317,13 @@ pub fn remove_nodes(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
     }
     match quorum_state::loss_without(env, names, &online)? {
         Loss::No => {}
+        _ if !origin.needs_quorum => {}
         Loss::Yes => issues.push(Report::forceable(MembershipReport::QuorumLoss)),
         Loss::Unknown(reasons) => issues.push(Report::forceable(MembershipReport::QuorumUnknown { reasons })),
     }
     env.settle(issues)?;
 
-    for list in conf.sections.iter_mut().filter(|section| section.name == "nodelist") {
-        list.sections.retain(|node| !names.iter().any(|name| node.value("name") == Some(name)));
-    }
-    conf.prune();
-    conf.update_two_node();
+    let mut conf = without(conf, names);
     let must_be_stopped = sbd::add_tie_breaker(env, &mut conf)?;
     if must_be_stopped {
         conf::require_stopped(env, &staying)?;
@@ -321,7 +358,11 @@ fn destroy_leaving(env: &mut Env<'_>, leaving: Vec<Host>, online: &[Host]) -> Re
     Ok(())
 }
 
-pub(super) fn remove_from_cib_on(env: &mut Env<'_>, hosts: &[Host], names: &[String]) -> Result<(), Error> {
+/// Makes these hosts forget former nodes.
+///
+/// # Errors
+/// When a host does not answer, or its Pacemaker refuses.
+pub fn remove_from_cib_on(env: &mut Env<'_>, hosts: &[Host], names: &[String]) -> Result<(), Error> {
     let body = Body::data_json(&json!({ "node_list": names }));
     let mut refusals = Vec::new();
     let outcome = remote::fan_out(
@@ -376,7 +417,7 @@ pub fn forget_nodes(env: &mut Env<'_>, names: &[String]) -> Result<(), Error> {
 }
 
 /// The `node` and `node_state` elements of these nodes.
-fn entries(cib: &xml::Document, names: &[String]) -> Vec<xml::NodeId> {
+fn entries(cib: &Document, names: &[String]) -> Vec<xml::NodeId> {
     let all =
         cib.root_element().descendants().filter(|element| matches!(element.name(), "node" | "node_state"));
     all.filter(|entry| names.iter().any(|name| entry.attr("uname") == Some(name)))

@@ -9,6 +9,7 @@ pub mod hosts;
 pub mod link;
 mod membership;
 mod options;
+mod origin;
 mod plan;
 mod rename;
 mod rename_cib;
@@ -24,9 +25,11 @@ pub use config::{Config, ConfigUpdate, Options, generate_uuid, set_authkey, upda
 pub use destroy::{destroy_all, destroy_local};
 pub use hosts::HostCheckReport;
 pub use membership::{
-    AddNode, MembershipReport, add_node, clear_node, forget_nodes, remove_nodes, remove_nodes_from_cib,
+    AddNode, Applicant, MembershipReport, add_node, admit, clear_node, dismiss, forget_nodes,
+    remove_from_cib_on, remove_nodes, remove_nodes_from_cib,
 };
 pub use options::OptionReport;
+pub use origin::{Description, Origin, has_only_addresses, is_address_cluster};
 pub use plan::{NewNode, Plan, PlanReport, check_name};
 pub use rename::{RenameReport, remove_name_from_cib, rename, rename_node_in_corosync};
 pub use rename_cib::rename_node_in_cib;

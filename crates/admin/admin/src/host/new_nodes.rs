@@ -49,20 +49,34 @@ pub fn store_node_names(env: &mut Env<'_>, given: &[String]) -> Result<Vec<Strin
     Ok(names)
 }
 
-/// Does over SSH what `pcs host auth` does with a password: every node of the cluster gets a token for the pcsd of each.
+/// Does over SSH what `pcs host auth` does with a password: every node that this command reaches gets a token for the pcsd of
+/// each. The nodes in `changed` are new or have another address; the others keep the entry that this host has for them.
 ///
 /// # Errors
 /// When a node does not answer.
-pub fn auth_over_ssh(env: &mut Env<'_>) -> Result<(), Error> {
+pub fn auth_over_ssh(env: &mut Env<'_>, changed: &[String]) -> Result<(), Error> {
     let conf = conf::read(env.paths)?;
-    let hosts = conf::named_hosts(env.paths, &conf)?;
+    let stored = KnownHosts::load(&env.paths.known_hosts)?;
+    let mut hosts = conf::named_hosts(env.paths, &conf)?;
+    hosts.retain(|host| !host.token.is_empty());
 
     let mut authenticated = Vec::new();
-    for (name, reply) in remote::query(env, &hosts, &format!("remote/{TOKEN_CALL}"), &Body::None)? {
-        let token = reply.map_err(|error| error.report())?;
-        let node = conf.nodes().find(|node| node.name() == Some(&name));
-        let address = node.and_then(|node| node.addresses().next()).map_or(&*name, |(_, address)| address);
-        authenticated.push(Host { address: address.into(), token, ..Host::unknown(&name) });
+    for host in &hosts {
+        if let Some(entry) = stored.hosts.get(&host.name).filter(|_| !changed.contains(&host.name)) {
+            authenticated.push(entry.clone());
+            continue;
+        }
+
+        let mut entry = host.clone();
+        if env.paths.ssh.as_ref().is_some_and(|ssh| !ssh.through_pcsd.contains_key(&host.name)) {
+            let reply = remote::query_one(env, host, &format!("remote/{TOKEN_CALL}"), &Body::None)?;
+            entry.token = reply.map_err(|error| error.report())?;
+        }
+        let node = conf.nodes().find(|node| node.name() == Some(&host.name));
+        if let Some((_, address)) = node.and_then(|node| node.addresses().next()) {
+            entry.address = address.into();
+        }
+        authenticated.push(entry);
     }
 
     let body = Body::data_json(&KnownHosts::default().change_request(&authenticated, &[]));

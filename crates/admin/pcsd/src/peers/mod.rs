@@ -5,3 +5,4 @@ pub mod convergence;
 pub mod daemons;
 pub mod forward;
 pub mod overview;
+pub mod removal;

@@ -1,6 +1,7 @@
 //! Describes the scheduler's reasons for scores. The names of built-in causes are part of the JSON output.
 
 use base::{OcfExit, Score, Task, text};
+use cib_model::resource::Resource;
 use cib_model::rules::{self, RuleInput};
 use cib_model::status::Record;
 use cib_model::vip::{CONSTRAINT_PREFIX, CheckResult, Level};
@@ -186,6 +187,17 @@ fn of_location(state: &ClusterState, location: &Location, node: NodeIdx) -> Reas
         && is_against
         && let Some(Fact { name, node, .. }) = facts.first()
     {
+        let mut check =
+            Resource::find(&state.config.cib, name).into_iter().flat_map(|check| [check, check.outermost()]);
+        if let Some(id) = check.find(|one| one.is_disabled()).map(Resource::id) {
+            let text = text!("its check {id} is disabled", "su comprobación {id} está deshabilitada");
+            return Reason::new(
+                &location.id,
+                ReasonKind::Check(text),
+                Some(Remedy::EnableResource(id.into())),
+            );
+        }
+
         let result = CheckResult::read(&state.config.cib, node, name);
         let text = match result.problem().filter(|_| result.level == Some(Level::Failed)) {
             Some(why) => text!("a check fails on {node} ({why})", "una comprobación falla en {node} ({why})"),

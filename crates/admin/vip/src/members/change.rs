@@ -1,0 +1,281 @@
+//! One change of the cluster's nodes. Each succeeds, or is undone by itself.
+
+use std::{fmt, slice};
+
+use admin::cluster::{self, AddNode, Applicant, MembershipReport, NewNode, Origin, Startup, Target, conf};
+use admin::host::{self, firewall};
+use admin::procedure::{self, attempt, without};
+use admin::remote::{self, Host, Remedy};
+use admin::resource::State;
+use admin::{Env, Error, Force, Report, Reports, Wait, reports};
+use base::shell::word;
+use cib_model::vip;
+use xml::Document;
+
+use super::relink;
+use super::standing::{Anchor, Links, Listing, Standing};
+use crate::edit::EditReport;
+use crate::{SETTLE, manage};
+
+/// How long a node that runs may take to join. It includes the election of a DC.
+const JOIN_TIMEOUT_S: u64 = 40;
+/// How long the checks of a new node may take to pass.
+const SUCCESSOR_TIMEOUT_S: u64 = 20;
+
+reports! {
+    enum ChangeReport {
+        Apart { node: String } = Other(
+            "{node} runs, but has not joined the other nodes. Allow Corosync's UDP ports between them; 'corosync-cfgtool -s' \
+             shows the links"
+        ),
+        NoSuccessor { id: String, holder: String } = Other(
+            "{holder} holds {id}, and no remaining node is as healthy. 'relevo vip' shows their problems"
+        ),
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Action {
+    /// Gives the online nodes the anchor's corosync.conf, and deletes former nodes from the CIB.
+    Synchronize {
+        forgotten: Vec<String>,
+    },
+    /// The cluster is destroyed on the nodes in `reached`.
+    Remove {
+        nodes: Vec<String>,
+        reached: Vec<String>,
+        is_local: bool,
+    },
+    Relink(Links),
+    /// Starts a member with its own CIB, and waits until it has joined.
+    Start {
+        node: String,
+        is_running: bool,
+    },
+    /// Erases a host's cluster configuration, which the plan has `seen`, and makes it a node.
+    Admit {
+        node: NewNode,
+        is_listed: bool,
+        is_enabled: bool,
+        seen: Option<Listing>,
+    },
+}
+
+/// `Display` gives the nearest pcs command.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeChange {
+    pub(super) anchor: Anchor,
+    /// What the user has overridden of the safeguards of pcs.
+    pub(super) force: Force,
+    pub(super) action: Action,
+}
+
+impl NodeChange {
+    /// The nodes that need a new entry among the known hosts.
+    pub(crate) fn renewed(&self) -> Vec<String> {
+        match &self.action {
+            Action::Admit { node, .. } => vec![node.name.clone()],
+            Action::Relink(links) => links.values().take(1).flat_map(|link| link.keys().cloned()).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    pub(crate) fn removes_this_host(&self) -> bool {
+        matches!(self.action, Action::Remove { is_local: true, .. })
+    }
+
+    pub(crate) fn summary(&self) -> String {
+        match &self.action {
+            Action::Synchronize { .. } => "Complete an earlier change of the nodes.".into(),
+            Action::Remove { nodes, reached, .. } => {
+                let mut text = format!("Remove {} from the cluster.", nodes.join(" and "));
+                for node in nodes.iter().filter(|node| !reached.contains(node)) {
+                    text += &format!(
+                        " {node} does not answer as a node, so its own configuration is not erased."
+                    );
+                }
+                text
+            }
+            Action::Relink(links) => {
+                let link = |link: &std::collections::BTreeMap<String, String>| {
+                    Vec::from_iter(link.iter().map(|(node, address)| format!("{node} ({address})")))
+                        .join(", ")
+                };
+                format!(
+                    "Change the addresses of the nodes: {}.",
+                    Vec::from_iter(links.values().map(link)).join("; ")
+                )
+            }
+            Action::Start { node, is_running: false } => format!("Start the cluster on {node}."),
+            Action::Start { node, is_running: true } => {
+                format!("Wait for {node}, which has no contact with the others.")
+            }
+            Action::Admit { node, is_listed, seen, .. } => {
+                let verb = if *is_listed { "Readmit" } else { "Add" };
+                let erasure =
+                    if seen.is_some() { " Its outdated cluster configuration is erased." } else { "" };
+                format!("{verb} the node {} ({}).{erasure}", node.name, node.addresses.join(", "))
+            }
+        }
+    }
+
+    pub(crate) fn progress(&self) -> &'static str {
+        match self.action {
+            Action::Synchronize { .. } | Action::Relink(_) => "Updating the nodes",
+            Action::Remove { .. } => "Removing a node",
+            Action::Start { .. } | Action::Admit { .. } => "Waiting for a node to join",
+        }
+    }
+
+    pub(crate) fn run(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        let force = std::mem::replace(&mut env.force, self.force.clone());
+        let result = self.run_action(env);
+        env.force = force;
+        // This host's daemons may have restarted.
+        env.store.disconnect();
+        result
+    }
+
+    fn run_action(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        let (mut origin, cib) = self.anchor.origin(env)?;
+        let members = origin.present(&host::find_all(env.paths, &origin.conf.node_labels())?);
+
+        match &self.action {
+            Action::Synchronize { forgotten } => {
+                conf::distribute(env, &origin.conf, &members)?;
+                conf::reload_on(env, &members)?;
+                if forgotten.is_empty() {
+                    Ok(())
+                } else {
+                    cluster::remove_from_cib_on(env, &members, forgotten)
+                }
+            }
+            Action::Remove { nodes, reached, .. } => {
+                self.await_successors(env, &cib, nodes)?;
+                origin.absent.retain(|node| !reached.contains(node));
+                without(env, is_in_plan, |env| cluster::dismiss(env, &origin, nodes))
+            }
+            Action::Relink(links) => relink::run(env, &origin.conf, &members, links),
+            Action::Start { node, is_running } => {
+                let host = host::known(env.paths)?.find(node);
+                self.start(env, &origin, &members, &host, *is_running)
+            }
+            Action::Admit { node, is_enabled, seen, .. } => {
+                let host = host::known(env.paths)?.find(&node.name);
+                if Standing::ask(env, &host)?.listing != *seen {
+                    return Err(Error::failed(EditReport::Outdated));
+                }
+
+                let startup = Startup { enable: *is_enabled, start: true, wait: SETTLE };
+                let request = AddNode { node: node.clone(), startup, ..AddNode::default() };
+                cluster::admit(env, &origin, &request, Applicant::Verified)?;
+                self.await_member(env, &node.name)
+            }
+        }
+    }
+
+    fn await_member(&self, env: &mut Env<'_>, node: &str) -> Result<(), Error> {
+        procedure::wait(env, JOIN_TIMEOUT_S, 0, |env| {
+            if Standing::ask(env, &self.anchor.host)?.partition.contains(node) {
+                return Ok(());
+            }
+            Err(Error::failed(ChangeReport::Apart { node: node.into() }))
+        })
+    }
+
+    fn start(
+        &self,
+        env: &mut Env<'_>,
+        origin: &Origin,
+        members: &[Host],
+        host: &Host,
+        is_running: bool,
+    ) -> Result<(), Error> {
+        let hosts = slice::from_ref(host);
+        if !is_running {
+            // It may have missed changes while it was stopped.
+            remote::send_files(env, hosts, &origin.files(env.paths)?, Remedy::Repeat)?;
+            conf::distribute(env, &origin.conf, hosts)?;
+        }
+
+        let target = Target::Nodes(vec![host.name.clone()]);
+        let joined = cluster::start(env, &target, Wait::No).and_then(|()| self.await_member(env, &host.name));
+        if joined.is_err() {
+            if !is_running {
+                // Alone, it would hold the addresses too.
+                env.force = Force::flags([admin::ForceFlag::Force]);
+                attempt(env, |env| cluster::stop(env, &target, cluster::Component::Both));
+            }
+            firewall::advise(env, &[members, hosts].concat(), &origin.conf)?;
+        }
+        joined
+    }
+
+    /// Waits until each address of a leaving node has another node that is no less healthy.
+    fn await_successors(&self, env: &mut Env<'_>, cib: &Document, leaving: &[String]) -> Result<(), Error> {
+        if without_successor(cib, leaving).is_none() {
+            return Ok(());
+        }
+
+        let mut missing = None;
+        let waited = procedure::wait(env, SUCCESSOR_TIMEOUT_S, 0, |env| {
+            missing = without_successor(&self.anchor.origin(env)?.1, leaving);
+            missing.clone().map_or(Ok(()), |report| Err(Error::failed(report)))
+        });
+        match missing {
+            Some(report) => env.settle(Reports(vec![Report::forceable(report)])),
+            None => waited,
+        }
+    }
+}
+
+fn without_successor(cib: &Document, leaving: &[String]) -> Option<ChangeReport> {
+    let state = State::of(cib);
+    let mut staying = cib_model::nodes::members(cib);
+    staying.retain(|node| !leaving.contains(node) && cib_model::status::is_member(cib, node));
+
+    for vip in vip::all(cib) {
+        for holder in state.active(vip.leader.id()).started.into_iter().filter(|node| leaving.contains(node))
+        {
+            let limit = manage::problems(cib, &holder, &vip).len();
+            if staying.iter().all(|node| manage::problems(cib, node, &vip).len() > limit) {
+                return Some(ChangeReport::NoSuccessor { id: vip.id.into(), holder });
+            }
+        }
+    }
+    None
+}
+
+/// The plan has named the nodes that are offline, and repeating the command updates them.
+fn is_in_plan(report: &Report) -> bool {
+    matches!(report.kind(), Some(MembershipReport::RemainingNodesOffline { .. }))
+}
+
+impl fmt::Display for NodeChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.action {
+            Action::Synchronize { forgotten } => {
+                f.write_str("pcs cluster sync && pcs cluster reload corosync")?;
+                forgotten.iter().try_for_each(|node| write!(f, " && pcs cluster node clear {}", word(node)))
+            }
+            Action::Remove { nodes, reached, .. } => {
+                f.write_str("pcs cluster node remove")?;
+                nodes.iter().try_for_each(|node| write!(f, " {}", word(node)))?;
+                f.write_str(if nodes == reached { "" } else { " --skip-offline" })
+            }
+            Action::Relink(_) => {
+                f.write_str("pcs cluster link   # add and remove links until they have the new addresses")
+            }
+            Action::Start { node, .. } => write!(f, "pcs cluster start {} --wait", word(node)),
+            Action::Admit { node, is_listed, is_enabled, seen } => {
+                if *is_listed {
+                    write!(f, "pcs cluster node remove {} && ", word(&node.name))?;
+                }
+                write!(f, "pcs cluster node add {}", word(&node.name))?;
+                node.addresses.iter().try_for_each(|address| write!(f, " addr={address}"))?;
+                f.write_str(if *is_enabled { " --enable --start --wait" } else { " --start --wait" })?;
+                f.write_str(if seen.is_some() && !is_listed { " --force" } else { "" })
+            }
+        }
+    }
+}
