@@ -3,6 +3,7 @@
 mod beside_keepalived;
 mod brief_outages;
 mod hooks;
+mod members;
 mod migration;
 mod network;
 mod random;
@@ -321,7 +322,8 @@ fn bad_input_is_named_before_anything_changes() {
     refused("172.31.0.101 --check 'pidof nginx && true'", "sh -c 'pidof nginx && true'");
     refused("172.31.0.101 --require http://172.31.0.101/", "uses the virtual IP");
     refused("172.31.0.101 --on-gain no-such-program", "is not installed");
-    refused("172.31.0.101 --nodes nodo1,nodo3", "already in a cluster");
+    refused("172.31.0.101 --nodes nodo1 --force", "--remove-node nodo2.example.com");
+    refused("172.31.0.101 --nodes nodo1,nodo2,nowhere.invalid", "Give the hosts by their addresses");
     refused("172.31.0.101 --prefer nodo3", "not one of the nodes");
 
     let plan = |options: &str| c.ok("nodo1", &format!("relevo vip add 172.31.0.101 --dry-run {options}"));

@@ -8,7 +8,7 @@ const FIREWALL: &str = "nft 'add table inet f; add chain inet f i { type filter 
                         add rule inet f i iif != lo tcp dport 2224 reject'";
 
 /// Each host resolves only its own name, and that to a loopback address. Root on nodo1 can log in to nodo2.
-fn stock_hosts(name: &str, count: u8) -> Option<Cluster> {
+pub(super) fn stock_hosts(name: &str, count: u8) -> Option<Cluster> {
     let c = machines_with_ssh(name, count)?;
     for node in (1..=count).map(|number| format!("nodo{number}")) {
         c.ok(

@@ -114,7 +114,8 @@ pub fn has_only_addresses(cib: &Document) -> bool {
     let all = vip::all(cib);
     let helpers = vip::helpers(cib);
     let is_service = |resource: Resource<'_>| {
-        let unit = resource.agent().kind.trim_end_matches(".service");
+        let agent = resource.agent();
+        let unit = agent.kind.trim_end_matches(".service");
         resource.outermost().is(Kind::Clone) && all.iter().any(|vip| vip.unit() == Some(unit))
     };
     Resource::all(cib).filter(|resource| resource.is(Kind::Primitive)).all(|resource| {

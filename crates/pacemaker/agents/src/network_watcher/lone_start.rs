@@ -1,7 +1,8 @@
 //! Keeps a node that starts without contact to some of its peers from taking an address that one of them serves.
 //!
 //! Meeting a peer is not enough, because several nodes may start on the same side of a split. The guard ends for good when the
-//! node has met all peers or the holder, or finds the address free. It therefore never delays a failover.
+//! node has met the holder, or all peers while no other host serves the address, or finds the address free.
+//! It therefore never delays a failover.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -35,8 +36,12 @@ impl LoneStart {
     /// Waits for the answers, because the first result of a link check depends on them. Returns when to call again.
     pub fn probe(&mut self, cluster: &Observer, interfaces: &Interfaces) -> Option<Instant> {
         let services = cluster.services();
-        let is_known = |service: &Service| !service.has_offline_node || service.is_held_by_member;
-        self.has_ended |= cluster.is_current && services.iter().all(is_known);
+        // The removal of an offline node from the cluster does not stop it from serving.
+        let is_known = |service: &Service| {
+            service.is_held_by_member || !service.has_offline_node && self.objection(service).is_none()
+        };
+        let are_known = cluster.is_current && services.iter().all(is_known);
+        self.has_ended |= are_known;
         if self.has_ended {
             self.findings.clear();
             return None;
