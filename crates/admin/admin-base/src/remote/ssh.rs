@@ -88,13 +88,14 @@ fn logins() -> MutexGuard<'static, BTreeMap<String, Option<SudoLogin>>> {
     LOGINS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The `StrictHostKeyChecking` in the output of `ssh -G`. Its default would ask, which a procedure cannot do, so that accepts
-/// a new key.
-pub fn host_key_policy(settings: &str) -> &str {
-    match settings.lines().find_map(|line| line.strip_prefix("stricthostkeychecking ")) {
-        Some("ask") => "accept-new",
-        configured => configured.unwrap_or("yes"),
-    }
+/// The option with which an ssh that cannot ask treats an unknown host key. `client` is ssh with the options of the login.
+///
+/// The configured `StrictHostKeyChecking` applies, except that its default, which would ask, accepts a new key. There is no
+/// option if the configuration cannot be read, so that ssh reports the cause.
+pub(super) fn host_key_option(mut client: Command, address: &str) -> Option<&'static str> {
+    let settings = sudo_login::run(client.args(["-G", "--", address]), "").ok()?;
+    let would_ask = settings.lines().any(|line| line == "stricthostkeychecking ask");
+    would_ask.then_some("-oStrictHostKeyChecking=accept-new")
 }
 
 fn is_own(address: &str) -> bool {
@@ -219,7 +220,7 @@ impl Ssh {
         self.users.get(host).map_or("root", String::as_str)
     }
 
-    /// A command that runs a shell script as root on a host. An unknown host key is accepted; a changed one is not.
+    /// A command that runs a shell script as root on a host.
     pub fn command(&self, host: &str, script: &str, prompts: Prompts) -> Command {
         if host == self.local {
             let mut command = Command::new("/bin/sh");
@@ -230,20 +231,25 @@ impl Ssh {
             return login.command(script);
         }
 
-        let mut command = Command::new("ssh");
-        command.args(&self.options).args(self.forwards_agent.then_some("-A"));
-        command.args(["-o", "StrictHostKeyChecking=accept-new"]).args(CLIENT_OPTIONS);
+        let mut command = self.client(host);
+        command.args(host_key_option(self.client(host), self.address(host)));
+        command.args(self.forwards_agent.then_some("-A")).args(CLIENT_OPTIONS);
         if prompts == Prompts::Never {
             command.args(["-o", "BatchMode=yes"]);
         }
-        let user = self.user(host);
-        let sudo = match (user, self.forwards_agent) {
+        let sudo = match (self.user(host), self.forwards_agent) {
             ("root", _) => "",
             (_, false) => "sudo -n -H ",
             (_, true) => "sudo -n -H --preserve-env=SSH_AUTH_SOCK ",
         };
-        command.args(["-l", user, "--", self.address(host)]);
+        command.args(["--", self.address(host)]);
         command.arg(format!("{sudo}/bin/sh -c {}", quote(script)));
+        command
+    }
+
+    fn client(&self, host: &str) -> Command {
+        let mut command = Command::new("ssh");
+        command.args(&self.options).args(["-l", self.user(host)]);
         command
     }
 
@@ -345,6 +351,24 @@ mod tests {
         let ssh = Ssh { users: [("-oX".into(), "ana".into())].into(), ..Ssh::default() };
         let command = ssh.command("-oX", "true", Prompts::Never);
         let words: Vec<_> = command.get_args().filter_map(|word| word.to_str()).collect();
-        assert!(words.ends_with(&["-l", "ana", "--", "-oX", "sudo -n -H /bin/sh -c 'true'"]), "{words:?}");
+        assert!(words.starts_with(&["-l", "ana"]), "{words:?}");
+        assert!(words.ends_with(&["--", "-oX", "sudo -n -H /bin/sh -c 'true'"]), "{words:?}");
+    }
+
+    #[test]
+    fn only_the_default_policy_for_host_keys_is_replaced() {
+        if !test_support::has_tools(&["ssh"]) {
+            return;
+        }
+        let scratch = tempfile::tempdir().unwrap();
+        let file = scratch.path().join("config");
+        std::fs::write(&file, "Match host strict user root\nStrictHostKeyChecking yes\n").unwrap();
+
+        let ssh = Ssh { options: vec![format!("-F{}", file.display())], ..Ssh::default() };
+        let accepts_new = |host| {
+            let command = ssh.command(host, "true", Prompts::Never);
+            command.get_args().any(|word| word.to_string_lossy().contains("accept-new"))
+        };
+        assert!(accepts_new("other") && !accepts_new("strict"));
     }
 }

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 
 use base::shell::quote;
 
-use super::ssh::{CLIENT_OPTIONS, KEY_REFUSED, Prompts, host_key_policy};
+use super::ssh::{CLIENT_OPTIONS, KEY_REFUSED, Prompts, host_key_option};
 
 /// What the other host prints once a shared connection is open.
 const CONNECTED: &str = "relevo-connected";
@@ -57,10 +57,11 @@ impl SudoLogin {
 
         // At a terminal, a password may follow, so ssh asks about an unknown key as the user has configured it.
         let is_terminal = std::io::stdin().is_terminal();
-        if needs_known_key || !is_terminal {
-            let settings = run(login.client().args(["-G", "--", address]), "")?;
-            let policy = if needs_known_key { "yes" } else { host_key_policy(&settings) };
-            login.options.push(format!("-oStrictHostKeyChecking={policy}"));
+        if needs_known_key {
+            login.options.push("-oStrictHostKeyChecking=yes".into());
+        } else if !is_terminal {
+            let option = host_key_option(login.client(), address);
+            login.options.extend(option.map(String::from));
         }
 
         if let Err(refusal) = run(&mut login.unprivileged("true"), "") {

@@ -87,7 +87,9 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
     }
     excused.extend(view.flapping_except(&outlook.found.changes));
 
-    if view.keeps_quorum_without(&node) == Some(false) && !snapshot::health::serves_without_quorum(&view.state) {
+    if view.keeps_quorum_without(&node) == Some(false)
+        && !snapshot::health::serves_without_quorum(&view.state)
+    {
         env.warn(DrainReport::LastVote { node: node.clone() });
     }
     if view.require_online(&node).is_ok() && !strays::units(&view.cib).is_empty() {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use admin::cluster::conf;
 use admin::remote::Administrator;
-use admin::remote::ssh::{self, Prompts, Ssh};
+use admin::remote::ssh::{Prompts, Ssh};
 use admin::{Env, Error, reports};
 use base::shell::quote;
 use sys::child::Spawn;
@@ -34,7 +34,6 @@ reports! {
     enum HostReport {
         NotMember { node: String } = Other("{node} is not listed in corosync.conf under this name"),
         Failed { node: String, reason: String } = Other("{node}: {reason}"),
-        NoClient { reason: String } = Other("cannot run ssh on this node: {reason}; check that the OpenSSH client is installed"),
         NoLogin { reason: String } = Other(
             "{reason}\nEach node needs an SSH login without a password: as root, as the user who runs sudo, or as --ssh-user. If your SSH \
              configuration checks host keys, they must be known. To keep your SSH agent, use 'sudo --preserve-env=SSH_AUTH_SOCK'"
@@ -75,10 +74,7 @@ impl Hosts {
             return Err(Error::failed(HostReport::NotMember { node: node.into() }));
         }
 
-        let mut ssh = self.ssh.clone();
-        if node != self.local() {
-            ssh.options = vec!["-o".into(), format!("StrictHostKeyChecking={}", self.host_key_policy(node)?)];
-        }
+        let ssh = &self.ssh;
         if ssh.users.is_empty() && Administrator::of_process().is_some() {
             ssh.log_in(node, Prompts::Never)
                 .map_err(|reason| Error::failed(HostReport::Failed { node: node.into(), reason }))?;
@@ -87,17 +83,6 @@ impl Hosts {
         let command = ssh.command(node, script, Prompts::Never);
         let spawn = Spawn::new(command.get_program()).args(command.get_args()).in_foreground();
         Ok(Spawn { stdin: Some(ssh.input(node).into()), ..spawn })
-    }
-
-    fn host_key_policy(&self, node: &str) -> Result<String, Error> {
-        let address = self.ssh.address(node);
-        let query = Spawn::new("ssh").args(["-G", "-l", self.ssh.user(node), "--", address]).in_foreground();
-        let settings = query
-            .run(Duration::from_secs(SHORT_TIMEOUT_S))
-            .map_err(|error| Error::failed(HostReport::NoClient { reason: error.to_string() }))?
-            .stdout_text();
-
-        Ok(ssh::host_key_policy(&settings).into())
     }
 
     /// `None` if the node has an older release.

@@ -101,7 +101,8 @@ impl fmt::Display for Step {
             }
             Step::DelayFencing(delay) => delay.fmt(f),
             Step::RequireFencing(ids) => {
-                let commands = Vec::from_iter(ids.iter().map(|id| format!("pcs resource meta {id} requires=")));
+                let commands =
+                    Vec::from_iter(ids.iter().map(|id| format!("pcs resource meta {id} requires=")));
                 f.write_str(&commands.join(" && "))
             }
             Step::StopAll => f.write_str("pcs cluster stop --all"),
