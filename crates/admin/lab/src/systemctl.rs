@@ -2,7 +2,7 @@
 
 use crate::boot::SUPERVISOR_SOCKET;
 use crate::control::{self, Answer};
-use crate::supervisor::{Activity, Supervisor, describe, is_inside_host, output_file};
+use crate::supervisor::{Activity, PATH, Supervisor, describe, is_inside_host, output_file};
 use std::path::Path;
 use std::time::SystemTime;
 
@@ -49,6 +49,7 @@ pub(crate) fn answer(supervisor: &Supervisor, words: &[String]) -> Answer {
         "list-unit-files" => list_unit_files(supervisor),
         "daemon-reload" | "reset-failed" => Answer::default(),
         "is-system-running" => Answer::ok("running\n"),
+        "show-environment" => Answer::ok(format!("LANG=C.UTF-8\nPATH={PATH}\n")),
         _ if units.is_empty() => Answer::fail(1, "Too few arguments.\n"),
         "is-active" => ask(&units, quiet, NOT_RUNNING, |unit| {
             let activity = supervisor.activity(unit);

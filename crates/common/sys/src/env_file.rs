@@ -5,6 +5,9 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 
+/// The settings of Pacemaker's service, on Debian and on Red Hat systems.
+pub const PACEMAKER_SETTINGS: [&str; 2] = ["/etc/default/pacemaker", "/etc/sysconfig/pacemaker"];
+
 /// The characters that a backslash protects inside double quotes.
 const ESCAPED: [char; 4] = ['"', '\\', '$', '`'];
 

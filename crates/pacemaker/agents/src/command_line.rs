@@ -7,10 +7,8 @@ use std::{fmt, io};
 use nix::unistd::User;
 use sys::child::Spawn;
 
+use crate::command_environment::CommandEnvironment;
 use crate::script::Script;
-
-/// Searched after the inherited `PATH`, which may be short in a daemon or over SSH.
-const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// A POSIX shell reads these differently. For example, `a &>/dev/null` runs `a` in the background and always succeeds.
 const BASH_SYNTAX: [&str; 8] = ["&>", ">& ", ">&/", "|&", "[[ ", "<(", "<<<", "/dev/tcp/"];
@@ -180,8 +178,11 @@ impl CommandLine {
     pub fn verify(&self, user: Option<&str>) -> io::Result<()> {
         use std::os::unix::fs::PermissionsExt;
 
-        self.spawn(user)?;
-        let mut files = std::env::split_paths(&search_path())
+        let environment = CommandEnvironment::reconstructed()?;
+        let search_path = environment.search_path();
+        self.spawn(user, environment)?;
+
+        let mut files = std::env::split_paths(&search_path)
             .map(|directory| directory.join(&self.program))
             .collect::<Vec<_>>();
         files.retain(|path| {
@@ -193,12 +194,13 @@ impl CommandLine {
         Ok(())
     }
 
-    /// Runs the program as `USER` or `USER:GROUP`, and kills its process group after the timeout.
+    /// Runs the program from outside the daemon, but in the daemon's environment, as `USER` or `USER:GROUP`. Kills its process
+    /// group after the timeout.
     ///
     /// # Errors
     /// Unless it exits with 0.
     pub fn run(&self, user: Option<&str>, timeout: Duration) -> io::Result<()> {
-        Script::start(self, user, timeout)?.finish()
+        Script::start_in(CommandEnvironment::reconstructed()?, self, user, timeout)?.finish()
     }
 
     pub fn program(&self) -> &str {
@@ -209,25 +211,28 @@ impl CommandLine {
         std::iter::once(&self.program).chain(&self.arguments).map(String::as_str)
     }
 
-    pub(crate) fn spawn(&self, user: Option<&str>) -> io::Result<Spawn> {
-        let mut spawn = Spawn::new(&self.program).args(&self.arguments).env("PATH", search_path());
-        spawn.directory = Some("/".into());
-        let Some(user) = user else { return Ok(spawn) };
-
-        let missing = |kind, name| io::Error::other(format!("there is no {kind} {name}"));
-        let (name, group) = user.split_once(':').unwrap_or((user, ""));
-        let account = User::from_name(name)?.ok_or_else(|| missing("user", name))?;
-        let group_id = match group {
-            "" => account.gid.as_raw(),
-            _ => sys::accounts::group_id(group).ok_or_else(|| missing("group", group))?,
-        };
-        spawn.user = Some((account.uid.as_raw(), group_id));
-        Ok(spawn.env("HOME", account.dir).env("USER", name).env("LOGNAME", name))
+    pub(crate) fn spawn(&self, user: Option<&str>, environment: CommandEnvironment) -> io::Result<Spawn> {
+        let account = user.map(account).transpose()?;
+        Ok(Spawn {
+            environment: environment.into_variables(account.as_ref().map(|(user, _)| user)),
+            clear_environment: true,
+            directory: Some("/".into()),
+            user: account.map(|(user, group_id)| (user.uid.as_raw(), group_id)),
+            ..Spawn::new(&self.program).args(&self.arguments)
+        })
     }
 }
 
-fn search_path() -> String {
-    std::env::var("PATH").map_or(PATH.into(), |own| format!("{own}:{PATH}"))
+/// The user and the id of the group for `USER` or `USER:GROUP`.
+fn account(text: &str) -> io::Result<(User, u32)> {
+    let missing = |kind, name| io::Error::other(format!("there is no {kind} {name}"));
+    let (name, group) = text.split_once(':').unwrap_or((text, ""));
+    let user = User::from_name(name)?.ok_or_else(|| missing("user", name))?;
+    let group_id = match group {
+        "" => user.gid.as_raw(),
+        _ => sys::accounts::group_id(group).ok_or_else(|| missing("group", group))?,
+    };
+    Ok((user, group_id))
 }
 
 #[cfg(test)]

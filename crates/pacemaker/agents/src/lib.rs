@@ -5,6 +5,7 @@
 //! [`find`] looks one up by provider and type.
 
 pub mod catalog;
+mod command_environment;
 pub mod command_line;
 mod dummy;
 mod environment;

@@ -11,6 +11,7 @@ use sys::child::{Child, ChildExit};
 use sys::poll::{Interest, Poller};
 use sys::signal::SIGKILL;
 
+use crate::command_environment::CommandEnvironment;
 use crate::command_line::CommandLine;
 use crate::log;
 
@@ -30,9 +31,20 @@ pub(crate) struct Script {
 impl Script {
     /// The command is killed with its process group after `timeout`, for which `Duration::MAX` means never.
     pub fn start(command: &CommandLine, user: Option<&str>, timeout: Duration) -> io::Result<Script> {
+        Script::start_in(CommandEnvironment::inherited(), command, user, timeout)
+    }
+
+    pub fn start_in(
+        environment: CommandEnvironment,
+        command: &CommandLine,
+        user: Option<&str>,
+        timeout: Duration,
+    ) -> io::Result<Script> {
         let program = command.program();
-        let child =
-            command.spawn(user)?.start().map_err(|error| io::Error::other(format!("{program}: {error}")))?;
+        let child = command
+            .spawn(user, environment)?
+            .start()
+            .map_err(|error| io::Error::other(format!("{program}: {error}")))?;
 
         let script = Script { command: command.clone(), child, began: Instant::now(), timeout };
         for pipe in script.pipes() {

@@ -7,12 +7,10 @@ use std::sync::Mutex;
 
 use base::is_true;
 use remote_transport::Security;
-use sys::env_file::assignments;
+use sys::env_file::{PACEMAKER_SETTINGS, assignments};
 
 use crate::log::Log;
 
-/// The Debian and Red Hat locations; the first file that has a setting wins.
-const FILES: [&str; 2] = ["/etc/default/pacemaker", "/etc/sysconfig/pacemaker"];
 const PREFIX: &str = "PCMK_";
 /// Older spelling of the same settings.
 const OLD_PREFIX: &str = "HA_";
@@ -71,8 +69,9 @@ pub(crate) fn read_files(paths: &[&str]) -> Vec<String> {
 pub struct Settings(BTreeMap<String, String>);
 
 impl Settings {
+    /// The first file that has a setting wins.
     pub fn load() -> Settings {
-        let files = read_files(&FILES).into_iter();
+        let files = read_files(&PACEMAKER_SETTINGS).into_iter();
         let environment = std::env::vars_os();
         let environment =
             environment.filter_map(|(k, v)| Some((k.into_string().ok()?, v.into_string().ok()?)));

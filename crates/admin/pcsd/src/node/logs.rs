@@ -17,7 +17,6 @@ const JOURNAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most lines that are returned, and the most characters of each.
 const LINES_MAX: usize = 500;
 const LINE_CHARS_MAX: usize = 1_000;
-const PACEMAKER_SETTINGS: [&str; 2] = ["/etc/default/pacemaker", "/etc/sysconfig/pacemaker"];
 const PACEMAKER_LOG: &str = "/var/log/pacemaker/pacemaker.log";
 
 /// The latest lines that contain the filter's words. `filter.show` names the daemon; the default is Pacemaker.
@@ -51,7 +50,7 @@ pub async fn read(filter: &Filter) -> Result<NodeLog, String> {
 }
 
 fn pacemaker_file() -> Result<PathBuf, String> {
-    for path in PACEMAKER_SETTINGS {
+    for path in sys::env_file::PACEMAKER_SETTINGS {
         let text = sys::env_file::read(path).map_err(|error| format!("{path}: {error}"))?;
         let file = text.and_then(|text| sys::env_file::value(&text, "PCMK_logfile"));
         if let Some(file) = file.filter(|file| !file.is_empty()) {

@@ -54,7 +54,9 @@ impl LoneStart {
             for (&ip, name) in &service.interfaces {
                 let place = interfaces.place(ip, name.as_deref()).filter(|(link, _)| link.is_running());
                 match (self.findings.get(&ip), place) {
-                    _ if is_holder || service.is_held_by_member => drop(self.findings.insert(ip, Finding::Free)),
+                    _ if is_holder || service.is_held_by_member => {
+                        drop(self.findings.insert(ip, Finding::Free))
+                    }
                     (Some(Finding::Free), _) => {}
                     (_, None) => drop(self.findings.remove(&ip)),
                     (Some(Finding::Served(_)), _) if !is_due => {}
