@@ -24,6 +24,8 @@ const TOOL: Tool = Tool {
             // The daemon always runs in the foreground.
             opt("foreground", Some('f'), Value::None, ""),
             opt("pid-file", Some('p'), Value::Required("FILE"), ""),
+            // Only for pacemaker.service.
+            opt("await-time-sync", None, Value::None, ""),
         ],
     )],
 };
@@ -48,6 +50,10 @@ fn run(parsed: &Parsed) -> i32 {
     }
     if parsed.has("shutdown") {
         return shut_down();
+    }
+    if parsed.has("await-time-sync") {
+        pacemakerd::await_time_sync();
+        return 0;
     }
     let is_verbose = parsed.has("verbose");
     if parsed.has("standby") {

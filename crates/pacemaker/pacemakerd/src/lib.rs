@@ -36,6 +36,7 @@ mod short_timeouts;
 mod signals;
 mod store;
 mod supervisor;
+mod time_sync;
 
 pub use certificates::expiring_certificates;
 pub use cib_server::{AUTHENTICATE, authenticate_main};
@@ -43,6 +44,7 @@ pub use fence::standalone::main as fenced_main;
 pub use replay::main as replay_main;
 pub use runner::holder;
 pub use supervisor::{SUPERVISED, run};
+pub use time_sync::await_time_sync;
 
 use std::rc::Rc;
 use std::time::Duration;

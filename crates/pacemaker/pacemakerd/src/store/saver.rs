@@ -11,7 +11,7 @@ use xml::Document;
 use crate::log::Log;
 use crate::store::disk::{Loaded, Store};
 
-const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
+pub(crate) const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 const LOG_NAME: &str = "pacemaker-based";
 /// Retry interval after a failed write.
 const RETRY: Duration = Duration::from_secs(1);
