@@ -30,6 +30,8 @@ pub(crate) struct Call {
     given: Vec<(Opt, String)>,
     /// The words other than the form's keywords.
     pub operands: Vec<String>,
+    /// The words that directly follow an option, each with that option.
+    followers: Vec<(Opt, String)>,
     /// The names under which a cluster node has this program.
     pub programs: Vec<&'static str>,
 }
@@ -56,6 +58,11 @@ impl Call {
 
         parts.push(part);
         parts
+    }
+
+    /// The word that directly follows an option and its value.
+    pub fn word_after(&self, option: Opt) -> Option<&str> {
+        self.followers.iter().find(|(given, _)| *given == option).map(|(_, word)| word.as_str())
     }
 
     /// The last value that was given.
@@ -114,14 +121,20 @@ pub(crate) fn parse(command: &Command, arguments: Vec<OsString>) -> Result<Parse
         Syntax { alias: |typed| (*typed == Spelling::Short('?')).then_some(HELP.long), ..Syntax::EXACT };
     let mut call = Call::default();
     let mut words = Vec::new();
+    let mut previous_option = None;
 
     for argument in Parser::new(&table, syntax, arguments) {
         match argument.map_err(|error| with_suggestion(&error, &options))? {
-            Argument::Word(word) => words.push(text(word)?),
+            Argument::Word(word) => {
+                let word = text(word)?;
+                call.followers.extend(previous_option.take().map(|option| (option, word.clone())));
+                words.push(word);
+            }
             Argument::Option(entry, _) if entry.long == HELP.long => return Ok(Parsed::Help(words)),
             Argument::Option(entry, value) => {
                 if let Some(option) = options.iter().find(|option| option.long == entry.long) {
                     call.give(*option, text(value.unwrap_or_default())?)?;
+                    previous_option = Some(*option);
                 }
             }
         }

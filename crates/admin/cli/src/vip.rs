@@ -1,5 +1,6 @@
 //! `relevo vip`: the command line of [`vip`].
 
+use std::net::IpAddr;
 use std::path::Path;
 
 use admin::{ForceFlag, reports};
@@ -209,6 +210,18 @@ fn nodes(call: &Call) -> Result<Vec<String>, UsageError> {
         .collect();
     if nodes.iter().any(String::is_empty) {
         return Err("--nodes takes host names separated by commas".into());
+    }
+
+    // A second host would count as a further virtual IP. After a list with commas, an address is meant as one.
+    if let Some(next) = call.word_after(NODES).filter(|_| call.operands.len() > 1) {
+        let is_name = !next.contains([':', '/', '@']) && next.parse::<IpAddr>().is_err();
+        if is_name || nodes.len() == 1 && next.parse::<IpAddr>().is_ok() {
+            return Err(format!(
+                "separate the nodes with commas: --nodes {},{next}. Give all virtual IPs before --nodes",
+                nodes.join(",")
+            )
+            .into());
+        }
     }
     Ok(nodes)
 }
@@ -500,4 +513,26 @@ fn list_json(context: &mut Context<'_>) -> Outcome {
 
     out_json(json!({"virtual_ips": all}));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_second_host_is_not_taken_for_a_virtual_ip() {
+        let read = |arguments| nodes(&crate::call::of_line(&format!("vip add {arguments}")).unwrap());
+        for (arguments, advice) in [
+            ("192.0.2.10 --nodes 192.0.2.11 192.0.2.12", "--nodes 192.0.2.11,192.0.2.12."),
+            ("--nodes a b 192.0.2.10", "--nodes a,b."),
+            ("192.0.2.10 --nodes a,b c", "--nodes a,b,c."),
+        ] {
+            assert!(read(arguments).unwrap_err().0.contains(advice), "{arguments}");
+        }
+        for arguments in
+            ["--nodes a 192.0.2.10", "--nodes a,b 192.0.2.10 192.0.2.20", "192.0.2.10 ::2 --nodes a"]
+        {
+            assert!(read(arguments).is_ok(), "{arguments}");
+        }
+    }
 }

@@ -369,7 +369,9 @@ impl Builder<'_> {
             // A shared check keeps its first owner.
             OWNER => found.meta(OWNER).is_none(),
             // The majority rule keeps a stricter value of the administrator's.
-            _ if name == WITHOUT_QUORUM.0 => self.layout.quorum == QuorumRule::AnyNode || !vip::needs_quorum(found),
+            _ if name == WITHOUT_QUORUM.0 => {
+                self.layout.quorum == QuorumRule::AnyNode || !vip::needs_quorum(found)
+            }
             _ => false,
         };
         wanted.parameters.0.retain(|pair| !current.parameters.0.contains(pair));

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use admin::cluster::{self, NewNode, conf};
-use admin::host::{self, firewall, network};
+use admin::host::{self, firewall, network, ports};
 use admin::procedure::{self, Goal};
 use admin::remote::{self, Host};
 use admin::{Env, Error, Report, daemon_calls, reports};
@@ -11,9 +11,9 @@ use cib_model::resource::Resource;
 use cib_model::{properties, status};
 use xml::Document;
 
+use super::Step;
 use super::site::SiteReport;
 use super::survey::Survey;
-use super::Step;
 
 pub(super) const NAME: &str = snapshot::ring_settings::VIP_CLUSTER;
 /// The UDP port of the first link. Each further link has the next one.
@@ -31,12 +31,12 @@ reports! {
             "{node} has its address {ip} from a lease, and would leave the cluster if that changed. Reserve the address, or \
              configure it statically"
         ),
-        PortClosed { node: String, commands: Vec<String> } = Other(
-            "TCP port {} of {node} is closed, but pcs and 'relevo doctor' need it. Run there:{}", remote::PORT, firewall::shown(commands)
+        PortClosed { node: String, advice: String } = Other(
+            "TCP port {} of {node} is closed, but pcs and 'relevo doctor' need it. {advice}", remote::PORT
         ),
-        PortFiltered { node: String } = Other(
-            "TCP port {} of {node} cannot be reached, but pcs and 'relevo doctor' need it. No firewall was found on that host, \
-             so check those of the network", remote::PORT
+        NoPcsd { node: String } = Other(
+            "pcsd is not running on {node}, but pcs and 'relevo doctor' need it. Run there:{}",
+            firewall::shown(&["systemctl enable --now pcsd".into()])
         ),
         NotAuthenticated = Other("The nodes could not exchange their tokens for pcs. Run 'pcs cluster auth'"),
         LinkDown { link: u8, node: String } = Other(
@@ -156,36 +156,22 @@ fn check_networks(
     without_pcsd: &[String],
 ) -> Result<(), Error> {
     let Some(first_link) = links.first() else { return Ok(()) };
-    let nodes = || hosts.iter().zip(first_link);
-    let own_address = nodes().find(|(host, _)| host.name == local).map(|(_, ip)| *ip);
-    let question = network::Question { peers: links.concat(), probe: own_address };
-    let networks = network::ask(env, hosts, &question)?;
+    let probed = hosts.iter().zip(first_link).filter(|(host, _)| host.port == remote::PORT);
+    let nodes =
+        Vec::from_iter(probed.map(|(host, &address)| ports::Node { name: host.name.clone(), address }));
+    let probe = ports::Probe { nodes: &nodes, local, peers: links.concat() };
+    let networks = network::ask(env, hosts, &probe.question())?;
 
-    for (host, ip) in nodes() {
-        let Some(network) = networks.get(&host.name) else { continue };
-        let node = host.name.clone();
-        for ip in network.leased.iter().filter(|ip| question.peers.contains(ip)) {
+    for (node, network) in &networks {
+        for ip in network.leased.iter().filter(|ip| probe.peers.contains(ip)) {
             env.warn(FormationReport::Leased { node: node.clone(), ip: ip.to_string() });
         }
-
-        let is_reachable = if node == local {
-            networks.values().all(|other| !other.has_probe_failed)
-        } else {
-            env.paths.ssh.is_none() || network::reaches_pcsd(*ip)
-        };
-        if is_reachable || host.port != remote::PORT {
-            continue;
-        }
-
-        let mut commands = network.firewall.clone();
-        if without_pcsd.contains(&node) {
-            commands.push("systemctl enable --now pcsd".into());
-        }
-        if commands.is_empty() {
-            env.warn(FormationReport::PortFiltered { node });
-        } else {
-            env.warn(FormationReport::PortClosed { node, commands });
-        }
+    }
+    for node in without_pcsd {
+        env.warn(FormationReport::NoPcsd { node: node.clone() });
+    }
+    for ports::Closed { node, advice } in probe.closed(&networks) {
+        env.warn(FormationReport::PortClosed { node, advice: advice.to_string() });
     }
     Ok(())
 }

@@ -10,7 +10,8 @@ use super::layout::Layout;
 use super::request::shown;
 use super::site::Site;
 
-const NO_FENCING: &str = "The cluster has no fencing. Run 'relevo protect' before you add a database or shared storage.";
+const NO_FENCING: &str =
+    "The cluster has no fencing. Run 'relevo protect' before you add a database or shared storage.";
 
 pub(super) fn of_virtual_ip(layout: &Layout<'_>, existing: Option<&VirtualIp<'_>>) -> Vec<String> {
     let mut notes = address_changes(layout, existing);

@@ -91,7 +91,9 @@ fn majority_note(id: &str, site: &Site) -> String {
             "so a node that boots alone does not take it. A pair has no majority, so nodes that lose contact can still both \
              hold the address"
         }
-        (true, true) => "but each node of this pair has that, so nodes that lose contact can both hold the address",
+        (true, true) => {
+            "but each node of this pair has that, so nodes that lose contact can both hold the address"
+        }
     };
     format!("{id} needs quorum, {effect}. With --no-quorum, it is served while any node runs.")
 }

@@ -102,7 +102,11 @@ impl fmt::Display for Step {
             }
             Step::StartCluster => f.write_str("pcs cluster enable --all && pcs cluster start --all --wait"),
             Step::DisableFencing => write!(f, "pcs property set{}", words(&super::fast::new_properties())),
-            Step::SetTotem { options, .. } => write!(f, "pcs cluster config update totem{}", words(options)),
+            Step::SetTotem { options, .. } => {
+                // `words` would hide the value of `token`, which is a timeout here.
+                f.write_str("pcs cluster config update totem")?;
+                options.iter().try_for_each(|(name, value)| write!(f, " {name}={}", word(value)))
+            }
             Step::Edit(edit) => edit.fmt(f),
             Step::AwaitChecks(_) | Step::AwaitStart(_) => f.write_str("pcs status wait"),
             Step::Recheck { .. } => f.write_str("relevo vip   # the checks must pass without keepalived"),

@@ -5,7 +5,7 @@ use cib_model::vip;
 use xml::Document;
 
 use super::layout::{Changes, Layout, Placed, exclusive_parts};
-use super::{Millis, QuorumRule, Request, Role};
+use super::{Millis, QuorumRule, Request, Role, fast};
 
 fn request(id: &str, addresses: &[&str], checks: &[&str]) -> Request {
     let owned = |all: &[&str]| all.iter().map(ToString::to_string).collect();
@@ -144,4 +144,10 @@ fn with_fencing_a_new_virtual_ip_needs_quorum() {
     let with = |quorum| Request { quorum, ..request("vip", &["192.0.2.10/24"], &[]) };
     assert_eq!(QuorumRule::choose(&with(None), None, true).unwrap(), QuorumRule::Majority);
     assert!(QuorumRule::choose(&with(Some(QuorumRule::AnyNode)), None, true).is_err());
+}
+
+#[test]
+fn the_token_timeout_is_not_hidden_as_a_secret() {
+    let step = fast::begin(None).unwrap();
+    assert_eq!(step.to_string(), "pcs cluster config update totem token=150 token_coefficient=0");
 }

@@ -72,8 +72,8 @@ codes! {
             "Un dispositivo de fencing tiene method=cycle";
         FenceRace = "fence-race", Cluster, "Two nodes have no fencing delay",
             "Los dos nodos no tienen retardo de fencing";
-        Firewall = "firewall", Node, "firewalld does not allow the high-availability service",
-            "firewalld no permite el servicio high-availability";
+        Firewall = "firewall", Node, "The other nodes cannot reach the port of pcsd",
+            "Los demás nodos no alcanzan el puerto de pcsd";
         LastVote = "last-vote", Cluster, "One more node failure would cost quorum",
             "Si falla un nodo más, se pierde el quórum";
         LeftOver = "left-over", Resource, "A manual move or ban has left a constraint",

@@ -4,7 +4,9 @@ use base::Score;
 use scheduler::observed::NodeState;
 use scheduler::{ClusterState, NodeIdx};
 
-use crate::{Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lacks_quorum, needs_quorum, trials};
+use crate::{
+    Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lacks_quorum, needs_quorum, trials,
+};
 
 /// The scheduler also gives the flag `standby` to a node that is only joining, which must not pass for planned work.
 #[must_use]

@@ -4,6 +4,7 @@ mod change;
 pub mod firewall;
 pub mod network;
 mod new_nodes;
+pub mod ports;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -114,10 +115,10 @@ pub fn auth(env: &mut Env<'_>, hosts: &[Host], credentials: &Credentials) -> Res
         Err(error @ ReplyError::InvalidResponse { .. }) => env.report(Report::new(error.clone())),
         Err(ReplyError::Unreachable { cause, .. }) => {
             let host = hosts.iter().find(|host| host.name == node);
-            let advice = host.and_then(firewall::advice_for_unreachable).unwrap_or_default();
-            let reason = format!(
-                "{cause}. Check the address, that pcsd runs there, and that a firewall admits its port{advice}"
-            );
+            let mut reason = format!("{cause}. Check the address, and that pcsd runs there");
+            if let Some(address) = host.and_then(|host| network::resolve(&host.address).first().copied()) {
+                reason += &format!(". {}", firewall::Advice::for_unreachable(address));
+            }
             env.report(Report::new(HostReport::Unreachable { node, reason }));
         }
         Err(error) => env.report(Report::new(HostReport::Unreachable { node, reason: error.to_string() })),

@@ -36,7 +36,7 @@ pub struct Network {
     /// The addresses that expire, as those from DHCP do.
     pub leased: Vec<IpAddr>,
     pub has_probe_failed: bool,
-    /// The commands that admit the peers; empty if the host has no firewall.
+    /// The commands that admit the peers; empty unless the host has ufw or firewalld.
     pub firewall: Vec<String>,
 }
 

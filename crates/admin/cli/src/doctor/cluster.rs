@@ -28,6 +28,10 @@ pub(super) fn has_promotable_clone(cib: &Document) -> bool {
     resources.into_iter().flat_map(Element::children).filter_map(Resource::of).any(Resource::is_promotable)
 }
 
+pub(super) fn has_only_virtual_ips(cib: &Document) -> bool {
+    !cib_model::vip::all(cib).is_empty() && !Resource::all(cib).any(hazards::may_hold_data)
+}
+
 /// Settings of SBD, the quorum device and DLM that would fail with a node. `known` takes precedence over what the nodes have
 /// published in the CIB.
 pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Check> {

@@ -220,7 +220,7 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, call: &Call) -> Vec<Chec
     let silenceable = |code: Code, finding| Check::silenceable(finding, &code.of(&here), silenced);
     let mut findings = vec![programs(&call.programs, uses_pcs), user()];
     findings.extend(uses_pcs.then(|| silenceable(Code::Password, password())));
-    findings.extend([agents(), silenceable(Code::FenceAgents, fence_agents())]);
+    findings.extend([agents(cib), silenceable(Code::FenceAgents, fence_agents())]);
     if uses_pcs {
         findings.push(log_in());
         findings.extend(shared_files::unusable());
@@ -230,7 +230,6 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, call: &Call) -> Vec<Chec
         findings.extend(resources::look());
     }
     findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), uses_pcs, silenceable));
-    findings.extend(firewall().map(|finding| silenceable(Code::Firewall, finding)));
     findings.extend(network().into_iter().map(|finding| silenceable(Code::Network, finding)));
     findings
 }
@@ -278,7 +277,6 @@ fn corosync_host() -> Vec<Check> {
             remedy,
         ));
     }
-    findings.extend(firewall());
     findings
 }
 
@@ -287,7 +285,7 @@ fn remote_host(is_connected: bool) -> Vec<Check> {
     let asked = |question: &str| unit_is(question, "pacemaker_remote");
     vec![
         user(),
-        agents(),
+        agents(None),
         resources::remote_key(),
         check(
             asked("is-active") && asked("is-enabled"),
@@ -413,8 +411,11 @@ fn password() -> Check {
     )
 }
 
-fn agents() -> Check {
+fn agents(cib: Option<&Document>) -> Check {
     let is_there = Path::new("/usr/lib/ocf/resource.d/heartbeat").is_dir();
+    if !is_there && cib.is_some_and(cluster::has_only_virtual_ips) {
+        return passed("only the built-in agents are installed, which suffice for virtual IPs");
+    }
     check(
         is_there,
         "resource agents are installed",
@@ -559,14 +560,4 @@ fn network() -> Vec<Check> {
         Some(failed(text, networkd::remedy(&file)))
     });
     forgetful.collect()
-}
-
-/// Applies only if firewalld is running, which has a named service for the cluster ports.
-fn firewall() -> Option<Check> {
-    if !succeeds("firewall-cmd", &["--state"]) {
-        return None;
-    }
-    let is_open = succeeds("firewall-cmd", &["--query-service=high-availability"]);
-    let remedy = "firewall-cmd --permanent --add-service=high-availability && firewall-cmd --reload";
-    Some(check(is_open, "the firewall allows cluster traffic", "the firewall blocks cluster traffic", remedy))
 }

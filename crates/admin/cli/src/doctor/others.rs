@@ -5,7 +5,9 @@ use std::fmt::Display;
 use std::path::Path;
 use std::time::Duration;
 
-use admin::remote::{Body, Call, Client, Host, KnownHosts, ReplyError};
+use admin::host::firewall::Advice;
+use admin::host::{network, ports};
+use admin::remote::{Body, Call, Client, Host, KnownHosts, PORT, ReplyError};
 use base::NodeId;
 use corosync_client::{Cfg, Cmap, Map};
 use corosync_conf::{File, Section};
@@ -88,6 +90,7 @@ pub(super) fn look(silenced: &Silenced, sbd: &mut Vec<NodeSbd>, warnings: &mut V
         }
     };
     let mut engine = Cfg::open().ok();
+    let mut errors = Vec::new();
     let begun_ms = now_ms();
     client.run(calls(&hosts, "remote/relevo_doctor"), |host, reply| {
         if matches!(reply, Err(ReplyError::Unreachable { .. })) {
@@ -98,17 +101,29 @@ pub(super) fn look(silenced: &Silenced, sbd: &mut Vec<NodeSbd>, warnings: &mut V
             sbd.extend(report.sbd.map(|text| (host.name.clone(), SbdState::parse(&text))));
             warnings.extend(report.warnings);
         }
-        told.entry(host.name.clone()).or_default().extend(match reply {
-            Ok(text) => of_report(&host.name, &text, [begun_ms, now_ms()], silenced),
-            Err(error) => {
-                let found = |finding| Check::silenceable(finding, &Code::Pcsd.of(&host.name), silenced);
-                let node = nodes.iter().find(|it| it.name == host.name);
-                let status = node.and_then(|it| engine.as_mut()?.node_status(it.id).ok());
-                let is_connected = status.is_some_and(|it| it.links.iter().any(|link| link.connected));
-                of_error(host, &error, is_connected).into_iter().map(found).collect()
+        match reply {
+            Ok(text) => {
+                let found = of_report(&host.name, &text, [begun_ms, now_ms()], silenced);
+                told.entry(host.name.clone()).or_default().extend(found);
             }
-        });
+            Err(error) => errors.push((host.clone(), error)),
+        }
     });
+
+    let is_peer = |name: &String| nodes.iter().any(|node| node.name == *name);
+    let own_host =
+        conf.node_labels().into_iter().find(|name| !is_peer(name)).and_then(|name| known.get(&name));
+    let unreachable = errors.iter().filter(|(_, error)| matches!(error, ReplyError::Unreachable { .. }));
+    let mut closed = closed_ports(&client, &conf, own_host, &hosts, unreachable.map(|(host, _)| host));
+    for (host, error) in &errors {
+        let node = nodes.iter().find(|it| it.name == host.name);
+        let status = node.and_then(|it| engine.as_mut()?.node_status(it.id).ok());
+        let is_connected = status.is_some_and(|it| it.links.iter().any(|link| link.connected));
+        let found = of_error(&host.name, error, is_connected, closed.remove(&host.name));
+        let found = found.map(|check| check.silenceable(&Code::Pcsd.of(&host.name), silenced));
+        told.entry(host.name.clone()).or_default().extend(found);
+    }
+
     client.run(calls(&hosts, "remote/get_corosync_conf"), |host, reply| {
         if reply.is_ok_and(|text| text.trim() != ours.text().trim()) {
             told.entry(host.name.clone()).or_default().push(failed(
@@ -127,6 +142,10 @@ pub(super) fn look(silenced: &Silenced, sbd: &mut Vec<NodeSbd>, warnings: &mut V
     });
 
     let mut all = Vec::new();
+    if let Some((name, advice)) = own_host.and_then(|host| closed.remove_entry(&host.name)) {
+        let check = failed(format!("another node cannot reach TCP port {PORT} of this host"), advice);
+        all.push(check.silenceable(&Code::Firewall.of(&name), silenced));
+    }
     for node in nodes {
         let mut own = told.remove(&node.name).unwrap_or_default();
         if let Some(engine) = &mut engine {
@@ -140,6 +159,47 @@ pub(super) fn look(silenced: &Silenced, sbd: &mut Vec<NodeSbd>, warnings: &mut V
         );
     }
     all
+}
+
+/// The advice for each node whose port is closed: of the `unreachable` ones, and of this host if a `reachable` one finds that.
+fn closed_ports<'a>(
+    client: &Client,
+    conf: &Section,
+    own_host: Option<&Host>,
+    reachable: &[&Host],
+    unreachable: impl Iterator<Item = &'a Host>,
+) -> BTreeMap<String, Advice> {
+    let mut nodes = Vec::new();
+    for host in unreachable.filter(|host| host.port == PORT) {
+        let address = network::resolve(&host.address).into_iter().next();
+        nodes.extend(address.map(|address| ports::Node { name: host.name.clone(), address }));
+    }
+    // Of several addresses, the peers may use any. A pcsd that does not run is reported by another check.
+    if let Some(host) = own_host.filter(|host| host.port == PORT)
+        && let [address] = network::resolve(&host.address)[..]
+        && network::reaches_pcsd(address)
+    {
+        nodes.push(ports::Node { name: host.name.clone(), address });
+    }
+
+    let addresses = conf.nodes().flat_map(|node| node.addresses());
+    let peers = addresses.flat_map(|(_, address)| network::resolve(address)).collect();
+    let probe = ports::Probe { nodes: &nodes, local: own_host.map_or("", |host| &host.name), peers };
+
+    let call = |host: &&Host| Call {
+        host: (*host).clone(),
+        path: format!("remote/{}", network::CALL),
+        body: Body::data_json(&serde_json::json!(probe.question())),
+        timeout: LIMIT,
+    };
+    let mut answers = BTreeMap::new();
+    client.run(reachable.iter().map(call).collect(), |host, reply| {
+        // Upstream's pcsd lacks this call, and the first request has reported other failures.
+        if let Some(answer) = reply.ok().and_then(|text| serde_json::from_str(&text).ok()) {
+            answers.insert(host.name.clone(), answer);
+        }
+    });
+    probe.closed(&answers).into_iter().map(|closed| (closed.node, closed.advice)).collect()
 }
 
 /// The problems in a node's own report. `asked_ms` is the local time span of the request.
@@ -170,22 +230,19 @@ fn of_report(name: &str, text: &str, asked_ms: [i64; 2], silenced: &Silenced) ->
     found
 }
 
-/// `is_connected` tells whether Corosync reaches the host.
-fn of_error(host: &Host, error: &ReplyError, is_connected: bool) -> Option<Check> {
-    let name = &host.name;
+/// `is_connected` tells whether Corosync reaches the host, and `advice` how to open its port.
+fn of_error(name: &str, error: &ReplyError, is_connected: bool, advice: Option<Advice>) -> Option<Check> {
     let (text, remedy): (String, String) = match error {
         // Another pcsd implementation, which lacks this call.
         ReplyError::Status { status: 404, .. } => return None,
         ReplyError::Unreachable { cause, .. } => {
             // A refused connection proves that the host is up; silence proves nothing.
             let is_silent = ["timed out", "No route", "unreachable"].iter().any(|word| cause.contains(word));
+            let advice = advice.map_or("Allow its port in the firewalls".into(), |advice| advice.to_string());
             let next = match is_silent {
-                true if is_connected => {
-                    let commands = admin::host::firewall::advice_for_unreachable(host).unwrap_or_default();
-                    format!("open TCP port {} in the firewall of {name}{commands}", host.port)
-                }
+                true if is_connected => advice,
                 true => format!("ping -c 3 {name}   (is it powered on and connected?)"),
-                false => format!("systemctl start pcsd   (run on {name})"),
+                false => format!("systemctl start pcsd   (run on {name})\n    If it is running: {advice}"),
             };
             (format!("pcsd is not responding: {cause}"), next)
         }
@@ -232,11 +289,17 @@ mod tests {
 
     #[test]
     fn a_connected_node_whose_pcsd_is_silent_needs_an_open_port() {
-        let host = Host { address: "127.0.0.1".into(), ..Host::unknown("n2") };
-        let error = ReplyError::Unreachable { node: "n2".into(), cause: "timed out".into() };
-        let remedy = |is_connected| of_error(&host, &error, is_connected).unwrap().remedy.unwrap();
-        assert!(remedy(true).contains("port 2224 in the firewall of n2"));
-        assert!(remedy(false).starts_with("ping"));
+        let remedy = |cause: &str, is_connected| {
+            let error = ReplyError::Unreachable { node: "n2".into(), cause: cause.into() };
+            let advice = Advice::for_unreachable([127, 0, 0, 1].into());
+            of_error("n2", &error, is_connected, Some(advice)).unwrap().remedy.unwrap()
+        };
+        assert!(
+            remedy("timed out", true)
+                .starts_with("Allow TCP port 2224 and UDP ports 5405 to 5412 from 127.0.0.1")
+        );
+        assert!(remedy("timed out", false).starts_with("ping"));
+        assert!(remedy("Connection refused", true).contains("TCP port 2224"), "a firewall may reject");
     }
 
     #[test]
