@@ -37,12 +37,13 @@ Requires: relevo = 1:%{own_version}
 Provides cluster membership, quorum and totally ordered messaging between the nodes of a cluster.
 
 %package -n pacemaker
-Recommends: curl
+# A virtual IP needs no resource-agents, which Red Hat systems have only in the High Availability repository.
+Recommends: curl, resource-agents
 Version: %{pacemaker_version}
 Summary: Cluster resource manager (Relevo)
 Requires(pre): relevo = 1:%{own_version}
 Requires: relevo = 1:%{own_version}
-Requires: corosync, (dbus or dbus-1), gnutls, pacemaker-cli, psmisc, resource-agents
+Requires: corosync, (dbus or dbus-1), gnutls, pacemaker-cli, psmisc
 Conflicts: pacemaker-remote
 # Red Hat's pcs and SUSE's booth require these.
 Provides: pcmk-cluster-manager = %{pacemaker_version}
