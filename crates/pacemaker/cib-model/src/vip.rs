@@ -89,7 +89,8 @@ pub fn needs_quorum(primitive: Resource<'_>) -> bool {
 
 /// The parts that must run only once, but that would start elsewhere before their node has been fenced.
 pub fn parts_without_quorum(cib: &Document) -> impl Iterator<Item = Resource<'_>> {
-    Resource::all(cib).filter(|one| Part::of(*one).is_some_and(|part| !part.is_cloned()) && !needs_quorum(*one))
+    Resource::all(cib)
+        .filter(|one| Part::of(*one).is_some_and(|part| !part.is_cloned()) && !needs_quorum(*one))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

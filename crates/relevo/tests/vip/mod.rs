@@ -5,6 +5,7 @@ mod brief_outages;
 mod hooks;
 mod migration;
 mod network;
+mod quorum;
 mod random;
 mod setup;
 mod web_server;
@@ -128,6 +129,8 @@ fn one_command_makes_a_pair_that_follows_its_service() {
 
     let warns = |line| c.ok("nodo2", line).contains("a brief stall gets a healthy node fenced");
     assert!(!warns("pcs status"));
+    assert!(c.ok("nodo2", "pcs property set stonith-enabled=true").contains("waits neither for quorum"));
+    c.ok("nodo2", "pcs property set stonith-enabled=false");
     for enable in [
         "pcs property set stonith-enabled=true",
         "pcs property unset stonith-enabled",
@@ -139,9 +142,8 @@ fn one_command_makes_a_pair_that_follows_its_service() {
 
     c.ok("nodo2", "relevo vip remove vip && systemctl is-active nginx && grep 'token: 10000' /etc/corosync/corosync.conf");
     assert!(!has(&c, "nodo2", IP) && !c.ok("nodo2", "cibadmin -Q -o configuration").contains("vip"));
-    assert!(!c.ok("nodo2", "pcs status").contains("wait_for_all"));
-    assert!(c.ok("nodo2", "pcs property set stonith-enabled=true && pcs status").contains("wait_for_all: 0"));
-    assert!(c.ok("nodo2", "pcs status").contains("dc-deadtime=2s"));
+    assert!(!c.ok("nodo2", "pcs status").contains("dc-deadtime"));
+    assert!(c.ok("nodo2", "pcs property set stonith-enabled=true && pcs status").contains("dc-deadtime=2s"));
 }
 
 #[test]
@@ -179,11 +181,14 @@ fn a_failed_step_is_undone_and_a_dead_service_fails_each_kind_of_check() {
 
     assert!(c.ok("nodo1", "relevo vip add 172.31.0.100 --dry-run").contains("The cluster still runs nginx"));
 
+    // Release 0.4.0 stored these settings too.
+    on_both(&c, "sed -i '/two_node/a wait_for_all: 0' /etc/corosync/corosync.conf");
     c.ok("nodo1", "pcs cluster config update totem consensus=300 && crm_attribute -G -n dc-deadtime");
-    on_both(&c, "grep 'wait_for_all: 0' /etc/corosync/corosync.conf");
+    assert_eq!(c.ok("nodo1", "crm_resource -r vip --meta -g requires").trim(), "nothing");
     c.ok("nodo1", "pcs stonith create power fence_lab --wait && relevo protect --yes");
     on_both(&c, "! grep -e wait_for_all -e consensus /etc/corosync/corosync.conf");
     c.ok("nodo1", "grep 'token: 10000' /etc/corosync/corosync.conf && ! crm_attribute -G -n dc-deadtime");
+    assert!(!c.ok("nodo1", "pcs resource config vip").contains("requires"));
 }
 
 #[test]

@@ -35,16 +35,37 @@ fn a_pair_is_set_up_by_address_and_changed_without_surprises() {
     assert!(text.contains("is on nodo2.example.com") && !text.contains("pcs resource"), "{text}");
     assert!(c.ok("nodo1", add).contains("nothing to change"), "SSH still serves while the port is closed");
 
-    for node in ["nodo1", "nodo2"] {
+    for (node, peer) in [("nodo1", "172.31.0.12"), ("nodo2", "172.31.0.11")] {
         let (_, advice) = text.split_once(&format!("of {node}.example.com is closed")).expect(&text);
-        for command in advice.lines().skip(1).take_while(|line| line.starts_with("  ")) {
-            c.ok(node, command);
-        }
+        assert!(advice.lines().next().unwrap().contains(&format!("5405 to 5412 from {peer},")), "{text}");
     }
+    c.ok("nodo2", "nft delete table inet f");
+    let (status, found) = c.run("nodo1", "relevo doctor");
+    assert!(status == 1 && found.contains("another node cannot reach TCP port 2224 of this host"), "{found}");
+    assert!(c.run("nodo2", "relevo doctor").1.contains("5405 to 5412 from 172.31.0.12,"));
+    c.ok("nodo1", "nft delete table inet f");
     c.ok("nodo2", &format!("pcs cluster config update {PATIENT}"));
 
     a_node_is_added_or_nothing_changes(&c);
     removal_asks_about_other_addresses(&c);
+}
+
+#[test]
+fn the_setup_obeys_the_policy_for_host_keys_and_tests_scripts_as_the_daemon_runs_them() {
+    let Some(c) = stock_hosts("vip-policy", 2) else { return };
+    let add = "relevo vip add 172.31.0.100 --nodes 172.31.0.11,172.31.0.12 --yes";
+    c.ok("nodo1", "rm /root/.ssh/known_hosts; echo StrictHostKeyChecking yes >/root/.ssh/config");
+    let (status, text) = c.run("nodo1", add);
+    assert!(status != 0 && text.contains("Host key verification failed"), "{text}");
+    c.ok("nodo1", "test ! -s /root/.ssh/known_hosts && rm /root/.ssh/config");
+
+    let (status, text) = c.run("nodo1", &format!("OF_CALLER=1 {add} --check 'printenv OF_CALLER'"));
+    assert!(status != 0 && text.contains("nodo1.example.com: the check fails"), "{text}");
+
+    on_both(&c, "mount -t tmpfs settings /etc/default && echo OF_SERVICE=1 >/etc/default/pacemaker");
+    c.ok("nodo1", &format!("{add} --check 'printenv OF_SERVICE' --dry-run"));
+    c.ok("nodo1", &format!("{add} --check 'printenv HOME USER LOGNAME'"));
+    c.until("the check passes", |c| c.run("nodo1", "relevo vip").1.matches(": healthy").count() == 2);
 }
 
 fn a_node_is_added_or_nothing_changes(c: &Cluster) {
