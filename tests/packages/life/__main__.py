@@ -19,7 +19,8 @@ from .steps import STEPS, remove_everything
 
 SET_UP = "set-up"
 REMOVE = "remove-everything"
-NAMES = [SET_UP, *STEPS, REMOVE]
+PLAYBOOK = "playbook"
+NAMES = [PLAYBOOK, SET_UP, *STEPS, REMOVE]
 # keepalived's own times vary by its advertisement interval, and the client's by its timeout.
 MARGIN_S = 2
 
@@ -43,7 +44,12 @@ class Life:
 
     def run(self, name: str) -> Client | None:
         stack = self.stack
-        if not self.is_intact:
+        if name == PLAYBOOK:
+            stack.bare_pair()
+            stack.set_up_by_playbook()
+            stack.await_ready()
+            self.is_intact = True
+        elif name == SET_UP or not self.is_intact:
             stack.new_pair()
             if name == SET_UP:
                 stack.set_up()
@@ -58,7 +64,7 @@ class Life:
 
         client = Client(ADDRESS, stack.claims_health)
         with watching(stack.site, client):
-            if name != SET_UP:
+            if name in STEPS:
                 STEPS[name](stack, client)
             stack.await_ready()
         return client

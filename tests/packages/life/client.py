@@ -16,8 +16,8 @@ from .hosts import Site
 INTERVAL_S = 0.1
 NEW_TIMEOUT_S = 0.5
 HELD_TIMEOUT_S = 20
-# The time that the cluster has to notice an outage.
-DETECTION_S = 3
+# The time that the cluster has to notice an outage. A silent node is removed after 2.8 s.
+DETECTION_S = 5
 # A step ends when the client has been served for this long.
 CALM_S = 3
 RECOVERY_TIMEOUT_S = 60

@@ -1,17 +1,22 @@
 """What an administrator types for each task: for Relevo as its manual says, and for keepalived."""
 
 import re
+import time
 from abc import ABC, abstractmethod
 from pathlib import Path
 
 from live.checks import check, wait_for
 
 from .hosts import NETWORK, Host, Site
+from .playbook import play
 
 ADDRESS = f"{NETWORK}.10"
 CHECK = "http://localhost/health"
 GUIDE = Path(__file__).resolve().parents[3] / "docs/how-to/virtual-ip.md"
 READY_TIMEOUT_S = 90
+TIME_WAIT_UNIT = "time-wait.service"
+# Pacemaker would have started within this time if it did not wait.
+ORDERING_WAIT_S = 5
 
 
 def from_guide(start: str) -> str:
@@ -24,7 +29,7 @@ def from_guide(start: str) -> str:
 class Stack(ABC):
     def __init__(self, site: Site) -> None:
         self.site = site
-        self.pair = [site.hosts["lb1"], site.hosts["lb2"]]
+        self.members: list[Host] = []
 
     def holders(self, address: str = ADDRESS) -> list[Host]:
         return [host for host in self.site.running() if host.has(address)]
@@ -35,7 +40,7 @@ class Stack(ABC):
         return holders[0]
 
     def standby(self) -> Host:
-        return next(host for host in self.pair if host is not self.holder())
+        return next(host for host in self.members if host is not self.holder())
 
     def await_ready(self) -> None:
         wait_for("a healthy cluster", lambda: self.is_ready() and len(self.holders()) == 1, READY_TIMEOUT_S, 1)
@@ -44,10 +49,19 @@ class Stack(ABC):
         host.install()
         self.install(host)
 
-    def new_pair(self) -> None:
+    def bare_pair(self) -> None:
         self.site.clear()
-        for host in self.pair:
-            self.new_host(host)
+        self.members = [self.site.hosts["lb1"], self.site.hosts["lb2"]]
+        for host in self.members:
+            host.install()
+
+    def new_pair(self) -> None:
+        self.bare_pair()
+        for host in self.members:
+            self.install(host)
+
+    def spare_host(self) -> Host:
+        return next(host for host in self.site.hosts.values() if host not in self.members)
 
     def claims_health(self) -> bool:
         """Whether a host reports that all is well."""
@@ -55,6 +69,12 @@ class Stack(ABC):
 
     def set_up_by_hand(self) -> None:
         """A setup that needs less of the product, so that the other steps also run if `set_up` fails."""
+        self.set_up()
+
+    def set_up_by_playbook(self) -> None:
+        """Installs and sets up bare hosts."""
+        for host in self.members:
+            self.install(host)
         self.set_up()
 
     @abstractmethod
@@ -77,14 +97,20 @@ class Stack(ABC):
     def run_on_each_drained(self, command: str) -> None: ...
 
     @abstractmethod
-    def add(self, host: Host) -> None: ...
+    def admit(self, hosts: list[Host]) -> None:
+        """Makes these of the members work, after they were added, reinstalled or renumbered."""
 
     @abstractmethod
     def add_unreachable(self, host: Host) -> None:
         """Tries to add a host that the cluster's packets do not reach."""
 
     @abstractmethod
-    def remove(self, host: Host) -> None: ...
+    def remove(self, host: Host) -> None:
+        """Takes out a host that is no longer among the members."""
+
+    @abstractmethod
+    def check_ordering_with_data(self, host: Host) -> None:
+        """While the clock of this standby is not synchronised, a cluster with other resources must not start there."""
 
     @abstractmethod
     def remove_everything(self) -> None: ...
@@ -96,27 +122,42 @@ class Relevo(Stack):
         check(not host.succeeds("test -e /usr/sbin/fence_ipmilan"), f"{host.name} has got the fence agents")
 
     def set_up(self) -> None:
-        screen = self.pair[0].type(from_guide("sudo relevo vip add"))
+        screen = self.members[0].type(from_guide("sudo relevo vip add"))
         check("pcs resource" not in screen, f"the plan shows pcs commands:\n{screen}")
-        for host in self.pair:
-            self.open_ports(host, screen.partition(f"of {host.name} is closed")[2])
+        check(self.open_ports(screen) == self.members, f"not all firewalls have got commands:\n{screen}")
 
         self.await_ready()
-        for host in self.pair:
+        for host in self.members:
             host.type("sudo relevo doctor && sudo pcs cluster sync")
 
-    def open_ports(self, host: Host, message: str) -> None:
-        """Types the first commands that a message proposes."""
-        proposals = re.findall(r"(?:\n +sudo .*)+", message)
-        check(proposals, f"there is no command for the firewall of {host.name}:\n{message}")
-        host.type(f"set -e{proposals[0]}")
+    def open_ports(self, screen: str) -> list[Host]:
+        """Types the commands that the messages propose for each host, and returns those hosts."""
+        proposals = re.findall(r"(.*)Run there:((?:\n +sudo .*)+)", screen)
+        advised = []
+        for host in self.site.running():
+            if commands := "".join(lines for message, lines in proposals if host.name in message):
+                host.type(f"set -e{commands}")
+                advised.append(host)
+        return advised
+
+    def set_up_by_playbook(self) -> None:
+        for host in self.members:
+            host.type(f"sudo ufw allow from {NETWORK}.0/24")
+        options = ["--check", CHECK]
+        check(play(self.site, self.members, ADDRESS, options) > 0, "the first run has reported no change")
+        self.await_ready()
+
+        state = "cibadmin -Q -o configuration; cat /etc/corosync/corosync.conf; pidof corosync pacemakerd pcsd"
+        before = [host.execute(state).stdout for host in self.members]
+        check(play(self.site, self.members, ADDRESS, options) == 0, "the second run has reported a change")
+        check([host.execute(state).stdout for host in self.members] == before, "the second run has made a change")
 
     def set_up_by_hand(self) -> None:
-        for host in self.pair:
+        for host in self.members:
             host.type(f"sudo ufw allow from {NETWORK}.0/24 && sudo passwd hacluster")
-        for host in self.pair:
-            self.pair[0].type(f"sudo pcs host auth {host.name} addr={host.address} -u hacluster")
-        self.pair[0].type(f"sudo relevo vip add {ADDRESS} --nodes lb1,lb2 --check {CHECK}")
+        for host in self.members:
+            self.members[0].type(f"sudo pcs host auth {host.name} addr={host.address} -u hacluster")
+        self.members[0].type(f"sudo relevo vip add {ADDRESS} --nodes lb1,lb2 --check {CHECK}")
 
     def is_ready(self) -> bool:
         # The health stays degraded for some minutes after repeated faults.
@@ -138,42 +179,57 @@ class Relevo(Stack):
         host.type(f"sudo {proposals[0]}")
 
     def run_on_each_drained(self, command: str) -> None:
-        self.pair[0].type(f"sudo relevo rolling --run '{command}'")
+        self.members[0].type(f"sudo relevo rolling --run '{command}'")
 
-    def command_for(self, host: Host, start: str) -> str:
-        return from_guide(start).replace("lb3", host.name).replace(f"{NETWORK}.13", host.address)
+    def declaration(self, hosts: list[Host]) -> str:
+        """The guide's first command, with these nodes."""
+        nodes = ",".join(host.address for host in hosts)
+        return re.sub(r"--nodes \S+", f"--nodes {nodes}", from_guide("sudo relevo vip add"))
 
-    def authenticate(self, host: Host) -> None:
-        host.type(from_guide("sudo passwd"))
-        command = self.command_for(host, "sudo pcs host auth")
-        status, screen = self.holder().at_terminal(command)
+    def admit(self, hosts: list[Host]) -> None:
+        command = self.declaration(self.members)
+        holder = self.holder()
+        status, screen = holder.at_terminal(command)
+        has_opened_ports = bool(self.open_ports(screen))
+        check(status == 0 or has_opened_ports, f"'{command}' failed on {holder.name}:\n{screen}")
         if status != 0:
-            self.open_ports(host, screen)
-            self.holder().type(command)
+            holder.type(command)
 
-    def add(self, host: Host) -> None:
-        self.authenticate(host)
-        self.holder().type(self.command_for(host, "sudo pcs cluster node add"))
+        self.await_ready()
+        screen = holder.type(command)
+        check("nothing to change" in screen, f"the repeated command has changed something:\n{screen}")
 
     def add_unreachable(self, host: Host) -> None:
         def configurations() -> list[str]:
-            return [node.execute("cat /etc/corosync/corosync.conf; crm_node -l").stdout for node in self.pair]
+            return [node.execute("cat /etc/corosync/corosync.conf; crm_node -l").stdout for node in self.members]
 
         before = configurations()
         host.type("sudo ufw allow 2224/tcp && sudo iptables -I INPUT -p udp -j DROP")
-        self.authenticate(host)
-        status, screen = self.holder().at_terminal(self.command_for(host, "sudo pcs cluster node add"))
+        status, screen = self.holder().at_terminal(self.declaration([*self.members, host]))
         check(status != 0, f"the addition of an unreachable node has succeeded:\n{screen}")
         # Pacemaker reads the node list a moment after its change.
         wait_for("the earlier configuration and nodes", lambda: configurations() == before, 10, 1)
 
     def remove(self, host: Host) -> None:
-        option = "" if host in self.site.running() else " --skip-offline"
-        self.holder().type(f"sudo pcs cluster node remove {host.name}{option}")
+        self.holder().type(f"{self.declaration(self.members)} --remove-node {host.name}")
+        check(not host.succeeds("pidof corosync pacemakerd"), f"the cluster still runs on {host.name}")
+
+    def check_ordering_with_data(self, host: Host) -> None:
+        def state() -> str:
+            return host.execute("systemctl is-active pacemaker").stdout.strip()
+
+        host.type("sudo pcs resource create data ocf:pacemaker:Dummy --wait && sudo systemctl stop pacemaker")
+        host.type("sudo systemctl start --no-block pacemaker")
+        time.sleep(ORDERING_WAIT_S)
+        check(not host.succeeds("pidof pacemaker-controld"), "a cluster with data has not waited for the time")
+
+        host.type(f"sudo systemctl stop {TIME_WAIT_UNIT}")
+        wait_for("the start of Pacemaker", lambda: state() == "active", READY_TIMEOUT_S, 0.5)
+        self.holder().type("sudo pcs resource delete data")
 
     def remove_everything(self) -> None:
-        self.pair[0].type("sudo pcs cluster destroy --all")
-        for host in self.pair:
+        self.members[0].type("sudo pcs cluster destroy --all")
+        for host in self.members:
             host.type("sudo apt-get -qy purge relevo")
 
 
@@ -219,7 +275,7 @@ class Keepalived(Stack):
         return all(host.succeeds(f"systemctl is-active keepalived && {state}") for host in self.site.running())
 
     def define(self, addresses: list[str], url: str) -> None:
-        for host in self.pair:
+        for host in self.members:
             self.configure(host, addresses, url)
 
     def remove_address(self, address: str) -> None:
@@ -230,16 +286,20 @@ class Keepalived(Stack):
             host.type(f"sudo systemctl stop keepalived && sudo {command} && sudo systemctl start keepalived")
             self.await_ready()
 
-    def add(self, host: Host) -> None:
-        self.configure(host, [ADDRESS], CHECK)
+    def admit(self, hosts: list[Host]) -> None:
+        for host in hosts:
+            if not host.succeeds("test -e /etc/keepalived/keepalived.conf"):
+                self.configure(host, [ADDRESS], CHECK)
 
     def add_unreachable(self, host: Host) -> None:
         """keepalived would have two masters, so Relevo is compared with an undisturbed pair."""
 
     def remove(self, host: Host) -> None:
-        if host in self.site.running():
-            host.type("sudo systemctl stop keepalived")
+        host.type("sudo systemctl stop keepalived")
+
+    def check_ordering_with_data(self, host: Host) -> None:
+        """keepalived has no other resources."""
 
     def remove_everything(self) -> None:
-        for host in self.pair:
+        for host in self.members:
             host.type("sudo apt-get -qy purge keepalived")
