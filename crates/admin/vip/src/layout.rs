@@ -48,7 +48,7 @@ reports! {
 /// An address, with what the nodes have reported about it.
 #[derive(Debug, Clone)]
 pub(super) struct Placed {
-    /// It has no interface if the nodes' names for that differ.
+    /// It has no interface unless one was given.
     pub address: Address,
     /// The nodes have addresses of their own on the interface.
     pub is_configured: bool,

@@ -288,6 +288,9 @@ fn checked(node: &str, result: Result<sys::Finished, sys::RunError>) -> Result<S
             "the connection or the command ended without a message".into()
         }
         Ok(finished) => finished.stderr_text().trim().into(),
+        Err(sys::RunError::Io(error)) if error.kind() == std::io::ErrorKind::NotFound => {
+            format!("cannot run ssh on this node: {error}; check that the OpenSSH client is installed")
+        }
         Err(error) => error.to_string(),
     };
     Err(Error::failed(HostReport::Failed { node: node.into(), reason }))
