@@ -43,7 +43,7 @@ pub struct Network {
     #[serde(default)]
     pub sources: Vec<Option<IpAddr>>,
     pub has_probe_failed: bool,
-    /// The commands that admit the peers; empty if the host has no firewall.
+    /// The commands that admit the peers; empty unless the host has ufw or firewalld.
     pub firewall: Vec<String>,
 }
 
