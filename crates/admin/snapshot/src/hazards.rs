@@ -12,6 +12,7 @@ use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
 use scheduler::ClusterState;
 use scheduler::config::QuorumPolicy;
 use status::Remedy;
+use xml::Document;
 
 use crate::ring_settings::{VIP_CONSENSUS, VIP_DEADTIME};
 use crate::{Code, Finding, RingSettings};
@@ -183,6 +184,27 @@ pub fn can_both_fence(cluster: &ClusterState, ring: &RingSettings) -> bool {
 pub fn may_hold_data(resource: Resource<'_>) -> bool {
     let is_cloned_unit = resource.wrapper().is_some() && resource.agent().class == "systemd";
     resource.is(Kind::Primitive) && Part::by_agent(resource).is_none() && !is_cloned_unit
+}
+
+/// The primitives and bundles that are neither parts of a virtual IP of `relevo vip`, nor the cloned service that one follows.
+pub fn beside_virtual_ips(cib: &Document) -> Vec<Resource<'_>> {
+    let all = vip::all(cib);
+    let helpers = vip::helpers(cib);
+    let is_part = |one: Resource<'_>| {
+        // The parts of the legacy layout have no owner.
+        Part::of(one).is_some() || helpers.contains(one.id()) || all.iter().any(|vip| vip.id == one.id())
+    };
+    let is_service = |one: Resource<'_>| {
+        let agent = one.agent();
+        let unit = agent.kind.trim_end_matches(".service");
+        let outermost = one.outermost();
+        outermost.is(Kind::Clone)
+            && !outermost.is_promotable()
+            && all.iter().any(|vip| vip.unit() == Some(unit))
+    };
+
+    let resources = Resource::all(cib).filter(|one| one.is(Kind::Primitive) || one.is(Kind::Bundle));
+    resources.filter(|one| !is_part(*one) && !is_service(*one)).collect()
 }
 
 /// The hazard that fencing has with this token timeout, if any.
@@ -381,7 +403,6 @@ fn dlm(cluster: &ClusterState) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use corosync_conf::Section;
-    use xml::Document;
 
     use super::*;
 

@@ -5,9 +5,10 @@
 
 use std::time::Duration;
 
-use cib_model::resource::{Kind, Resource};
-use cib_model::vip::{self, Part};
+use cib_model::resource::Resource;
+use cib_model::vip::Part;
 use scheduler::{ClusterState, Settings};
+use snapshot::hazards;
 use xml::Document;
 
 use crate::store::disk::{Loaded, Store};
@@ -65,18 +66,8 @@ fn is_cluster_of_addresses(cib: &Document) -> bool {
         return false;
     }
 
-    let virtual_ips = vip::all(cib);
-    let helpers = vip::helpers(cib);
-    let is_address = |one: &Resource<'_>| Part::by_agent(*one) == Some(Part::Address);
-    let is_service = |one: &Resource<'_>| {
-        let unit = one.agent().kind.trim_end_matches(".service").to_string();
-        one.wrapper().is_some_and(|clone| !clone.is_promotable())
-            && virtual_ips.iter().any(|vip| vip.unit() == Some(&unit))
-    };
-
-    let resources = || Resource::all(cib).filter(|one| one.is(Kind::Primitive) || one.is(Kind::Bundle));
-    resources().any(|one| is_address(&one))
-        && resources().all(|one| is_address(&one) || helpers.contains(one.id()) || is_service(&one))
+    let is_address = |one: Resource<'_>| Part::by_agent(one) == Some(Part::Address);
+    Resource::all(cib).any(is_address) && hazards::beside_virtual_ips(cib).into_iter().all(is_address)
 }
 
 #[cfg(test)]

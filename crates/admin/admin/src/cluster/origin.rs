@@ -1,7 +1,5 @@
 //! The cluster from which a change of its nodes starts. A host that is not a member yet gets it from one that is.
 
-use cib_model::resource::{Kind, Resource};
-use cib_model::vip::{self, Part};
 use corosync_conf::Section;
 use serde::{Deserialize, Serialize};
 use snapshot::ring_settings::VIP_CLUSTER;
@@ -107,21 +105,8 @@ impl Origin {
 /// Whether a cluster has no fencing, and no resources but virtual IPs of `relevo vip` and their services.
 pub fn has_only_addresses(cib: &Document) -> bool {
     let properties = property::in_effect(cib);
-    if properties.is_on("fencing-enabled") || properties.is_on("have-watchdog") {
-        return false;
-    }
-
-    let all = vip::all(cib);
-    let helpers = vip::helpers(cib);
-    let is_service = |resource: Resource<'_>| {
-        let agent = resource.agent();
-        let unit = agent.kind.trim_end_matches(".service");
-        resource.outermost().is(Kind::Clone) && all.iter().any(|vip| vip.unit() == Some(unit))
-    };
-    Resource::all(cib).filter(|resource| resource.is(Kind::Primitive)).all(|resource| {
-        let is_legacy = helpers.contains(resource.id()) || all.iter().any(|vip| vip.id == resource.id());
-        Part::of(resource).is_some() || is_legacy || is_service(resource)
-    })
+    let has_fencing = properties.is_on("fencing-enabled") || properties.is_on("have-watchdog");
+    !has_fencing && snapshot::hazards::beside_virtual_ips(cib).is_empty()
 }
 
 /// Whether `relevo vip` has created a cluster, and it still [`has_only_addresses`].

@@ -29,7 +29,7 @@ pub(super) fn has_promotable_clone(cib: &Document) -> bool {
 }
 
 pub(super) fn has_only_virtual_ips(cib: &Document) -> bool {
-    !cib_model::vip::all(cib).is_empty() && !Resource::all(cib).any(hazards::may_hold_data)
+    !cib_model::vip::all(cib).is_empty() && hazards::beside_virtual_ips(cib).is_empty()
 }
 
 /// Settings of SBD, the quorum device and DLM that would fail with a node. `known` takes precedence over what the nodes have
