@@ -10,13 +10,20 @@ mod apply;
 mod conversion;
 mod edit;
 mod fast;
+mod judge;
 pub mod keepalived;
 mod layout;
 pub mod legacy_survey;
 mod manage;
+mod members;
 mod new_cluster;
+mod notes;
+mod place;
 mod plan;
+mod quorum;
+mod repair;
 mod request;
+mod site;
 mod step;
 pub mod survey;
 #[cfg(test)]
@@ -24,8 +31,11 @@ mod tests;
 
 pub use agents::vip_notify::Role;
 pub use apply::{Detail, apply};
+pub use conversion::plan_conversion;
 pub use manage::{VirtualIp, list, move_to, remove};
-pub use plan::{Plan, plan, plan_conversion};
+pub use members::NodeChange;
+pub use plan::{Plan, plan};
+pub use quorum::QuorumRule;
 pub use request::{CheckOptions, Millis, Request};
 pub use step::Step;
 

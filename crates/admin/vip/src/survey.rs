@@ -4,8 +4,8 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use admin::remote::{Body, Host};
-use admin::{Env, Error, Paths, procedure};
+use admin::remote::{Body, Host, RequestReport};
+use admin::{Env, Error, Paths, procedure, reports};
 use agents::command_line::CommandLine;
 use agents::healthcheck::{Check, DEFAULT_TIMEOUT_MS, own_addresses};
 use agents::installed::Installed;
@@ -17,11 +17,20 @@ use sys::rtnl::{self, Link, Rtnl};
 
 use super::Request;
 use super::keepalived::{Control, daemon};
-use super::plan::PlanReport;
+use super::members::{self, Standing};
 use super::request::{Address, Wanted};
 
 /// The pcsd call that answers a [`Question`], given as `data_json`.
 pub const CALL: &str = "relevo_vip_node";
+
+reports! {
+    pub(super) enum SurveyReport {
+        OnNode { node: String, problem: String } = Other("{node}: {problem}"),
+    }
+}
+
+/// Each with the name of its node.
+pub(super) type Surveys = Vec<(String, Survey)>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Question {
@@ -30,6 +39,10 @@ pub enum Question {
     LegacySurvey(super::legacy_survey::Question),
     InspectKeepalived(PathBuf),
     ControlKeepalived(Control),
+    /// The host's place in a cluster.
+    Standing,
+    /// The configuration and the keys of its cluster, for a host that is to join it.
+    Description,
 }
 
 impl Question {
@@ -49,6 +62,8 @@ impl Question {
                 json!(daemon::inspect(file).map_err(|error| error.to_string()))
             }
             Question::ControlKeepalived(control) => json!(control.run().map_err(|error| error.to_string())),
+            Question::Standing => json!(Standing::of_this_host(paths)),
+            Question::Description => json!(members::describe(paths)),
         };
         answer.to_string()
     }
@@ -65,10 +80,30 @@ pub(super) fn ask<T: serde::de::DeserializeOwned>(
     {
         match answer {
             Ok(answer) => answers.push((node, answer)),
-            Err(problem) => return Err(Error::failed(PlanReport::OnNode { node, problem })),
+            Err(problem) => return Err(Error::failed(SurveyReport::OnNode { node, problem })),
         }
     }
     Ok(answers)
+}
+
+pub(super) fn ask_one<T: serde::de::DeserializeOwned>(
+    env: &mut Env<'_>,
+    host: &Host,
+    question: &Question,
+) -> Result<T, Error> {
+    let answer = ask(env, std::slice::from_ref(host), question)?.pop().map(|(_, answer)| answer);
+    answer.ok_or_else(|| Error::failed(RequestReport::NoResponse { node: host.name.clone() }))
+}
+
+pub(super) fn failures(surveys: &Surveys, check: usize) -> Vec<&Problem> {
+    let problems = surveys.iter().flat_map(|(_, survey)| &survey.problems);
+    problems.filter(|problem| matches!(problem, Problem::Check { index, .. } if *index == check)).collect()
+}
+
+/// The failure of a check on the first node, if it fails on all of them.
+pub(super) fn failure_on_all(surveys: &Surveys, check: usize) -> Option<&Problem> {
+    let found = failures(surveys, check);
+    found.first().copied().filter(|_| found.len() == surveys.len())
 }
 
 /// Where a host would put an address.

@@ -72,8 +72,8 @@ codes! {
             "Un dispositivo de fencing tiene method=cycle";
         FenceRace = "fence-race", Cluster, "Two nodes have no fencing delay",
             "Los dos nodos no tienen retardo de fencing";
-        Firewall = "firewall", Node, "firewalld does not allow the high-availability service",
-            "firewalld no permite el servicio high-availability";
+        Firewall = "firewall", Node, "The other nodes cannot reach the port of pcsd",
+            "Los demás nodos no alcanzan el puerto de pcsd";
         LastVote = "last-vote", Cluster, "One more node failure would cost quorum",
             "Si falla un nodo más, se pierde el quórum";
         LeftOver = "left-over", Resource, "A manual move or ban has left a constraint",
@@ -98,8 +98,8 @@ codes! {
             "Un recurso no está gestionado";
         UnprotectedTraffic = "unprotected-traffic", Cluster, "Cluster traffic is not encrypted or authenticated",
             "El tráfico del clúster no está cifrado ni autenticado";
-        WaitForAll = "wait-for-all", Cluster, "A node that boots alone takes no virtual IP",
-            "Un nodo que arranca solo no toma las IP virtuales";
+        WaitForAll = "wait-for-all", Cluster, "A node that is alone serves no virtual IP",
+            "Un nodo que está solo no sirve las IP virtuales";
     }
     others {
         Blocked = "blocked";
