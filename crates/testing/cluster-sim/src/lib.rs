@@ -21,8 +21,8 @@ use base::NodeId;
 pub use cable_loss::{Parting, part};
 pub use cluster::{
     Broken, ClusterReport, Extra, Fault, Fingerprint, Load, Played, REMOTE_SEEDS, STATEFUL_SEEDS,
-    SearchReport, Setup, Space, WATCHDOG_SEEDS, play_scenario, record_cluster, run_cluster, run_history,
-    run_incidents, run_overlaps, run_sequence, search,
+    SearchReport, Setup, Space, WATCHDOG_SEEDS, play_scenario, record_cluster, run_cluster, run_displays,
+    run_history, run_incidents, run_overlaps, run_sequence, run_split, search,
 };
 pub use options::{Options, QuorumKind};
 use random::Random;

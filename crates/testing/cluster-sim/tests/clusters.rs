@@ -144,6 +144,17 @@ fn each_fault_is_one_incident_with_the_right_trigger() {
 }
 
 #[test]
+fn the_status_and_the_alerts_describe_the_present_faults() {
+    let reports = run_all(0, SEEDS / 2, cluster_sim::run_displays);
+    assert!(reports.iter().any(|report| report.shots > 0), "no node was fenced");
+}
+
+#[test]
+fn a_split_ends_as_one_incident_that_names_both_copies() {
+    run_all(0, SEEDS / 5, cluster_sim::run_split);
+}
+
+#[test]
 fn clusters_survive_their_faults() {
     survive(0, SEEDS);
 }

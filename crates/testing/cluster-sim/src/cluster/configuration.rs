@@ -39,6 +39,11 @@ pub(crate) fn container(guest: NodeId) -> String {
     format!("vm{guest}")
 }
 
+/// The check of a virtual IP, and the attribute that it publishes.
+pub(crate) fn check_of(address: &str) -> String {
+    format!("{address}-check")
+}
+
 /// The attribute that the ping agent publishes.
 pub(crate) const PING_ATTRIBUTE: &str = "pingd";
 
@@ -181,6 +186,8 @@ pub(crate) struct Layout {
     pub promoted_max: usize,
     /// The members of a cloned group with notifications.
     pub cloned_group: Vec<Resource>,
+    /// The address among `resources` that follows a check.
+    pub checked_address: Option<String>,
     pub remotes: Vec<NodeId>,
     /// Each runs in the resource that [`container`] names.
     pub guests: Vec<NodeId>,
@@ -224,6 +231,14 @@ impl Layout {
         self.resources.push(Resource { ticket: Some("site".into()), ..Resource::new("shop", "Sim") });
     }
 
+    /// Adds a virtual IP as `relevo vip add --check` does.
+    pub fn add_checked_address(&mut self, id: &str) {
+        let mut address = Resource::address(id);
+        address.meta.push(("resource-stickiness".into(), "800".into()));
+        self.resources.push(address);
+        self.checked_address = Some(id.into());
+    }
+
     /// Adds two remote nodes and a guest node, each with a resource that prefers it.
     pub fn add_remotes(&mut self) {
         let guest = remote_id(3);
@@ -247,6 +262,7 @@ impl Layout {
             let members: String = members.map(Resource::to_xml).collect();
             let _ = write!(xml, "<group id='{name}'>{members}</group>");
         }
+        xml.extend(self.checked_address.as_deref().map(check_resources));
         for clone in &self.clones {
             let _ = write!(xml, "<clone id='{}-clone'>{}</clone>", clone.name, clone.to_xml());
         }
@@ -338,6 +354,7 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
     for Resource { name: id, needs, .. } in &layout.promotables {
         preferences.extend(needs.iter().map(|attribute| attribute_rule(&format!("{id}-clone"), attribute)));
     }
+    preferences.extend(layout.checked_address.as_deref().map(check_constraints));
     // Tools are not simulated on remote nodes, and only cluster nodes can be the target of a migration.
     let clones = layout.clones.iter().chain(&layout.promotables).chain(layout.cloned_group.first());
     let special = layout.resources.iter().filter(|resource| resource.behaviour != Behaviour::Plain);
@@ -396,6 +413,34 @@ fn attribute_rule(id: &str, attribute: &str) -> String {
         "<rsc_location id='{id}-needs' rsc='{id}'><rule id='{id}-rule' score='-INFINITY' boolean-op='or'>\
          <expression id='{id}-lacks' attribute='{attribute}' operation='not_defined'/>\
          <expression id='{id}-low' attribute='{attribute}' operation='lt' value='1' type='integer'/></rule></rsc_location>"
+    )
+}
+
+/// The cloned check of an address, and the marker that the check bans.
+fn check_resources(address: &str) -> String {
+    let part = |id: &str, agent: &str, parameters: &str| {
+        format!(
+            "<primitive id='{id}' class='ocf' {agent}>{parameters}<meta_attributes id='{id}-m'>\
+             <nvpair id='{id}-owner' name='{}' value='{address}'/></meta_attributes></primitive>",
+            cib_model::vip::OWNER
+        )
+    };
+    let check = check_of(address);
+    let marker = part(&format!("{address}-marker"), "provider='pacemaker' type='Dummy'", "");
+    let url = format!(
+        "<instance_attributes id='{check}-p'><nvpair id='{check}-url' name='check' value='http://localhost/'/>\
+         </instance_attributes>"
+    );
+    let primitive = part(&check, "provider='relevo' type='healthcheck'", &url);
+    format!("{marker}<clone id='{check}-clone'>{primitive}</clone>")
+}
+
+fn check_constraints(address: &str) -> String {
+    let check = check_of(address);
+    format!(
+        "<rsc_colocation id='relevo-{address}-together' rsc='{address}-marker' with-rsc='{address}' score='INFINITY'/>\
+         <rsc_location id='relevo-{check}-ban' rsc='{address}-marker'><rule id='{check}-rule' score='-INFINITY'>\
+         <expression id='{check}-fails' attribute='{check}' operation='eq' value='0'/></rule></rsc_location>"
     )
 }
 

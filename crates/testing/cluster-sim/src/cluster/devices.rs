@@ -48,7 +48,8 @@ impl Cluster {
             self.instance_called(id, &operation);
         }
         let is_to_fail = self.script.as_mut().is_some_and(|script| script.note_operation(id, &operation));
-        let is_to_fail = is_to_fail || self.agents.fails(&operation);
+        let is_to_fail =
+            is_to_fail || self.agents.fails(&operation) || self.faults.reason(id, &operation).is_some();
         let mut after =
             self.random.micros(200, 40_000) + self.agents.duration(&operation).unwrap_or_default();
         let Some(host) = self.host_mut(id) else { return };
@@ -97,6 +98,10 @@ impl Cluster {
         let mut finish = Finish::new(FinishStatus::Done, self.take_effect(id, &agent, end), "");
         if agent.operation.task == Task::MetaData {
             finish.output = METADATA.into();
+        }
+        if let Some(reason) = self.faults.reason(id, &agent.operation).filter(|_| finish.rc != 0) {
+            finish.exit_reason = reason.into();
+            self.faults.note_report(reason);
         }
         self.agent_finished(id, call, &agent, finish);
     }

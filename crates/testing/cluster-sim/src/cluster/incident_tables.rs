@@ -10,6 +10,7 @@ use health::Health;
 use health::incidents::{Incidents, Now, Output, Partition, Stored, Update};
 use pacemaker_core::Decisions;
 use scheduler::Schedule;
+use snapshot::{Outside, Snapshot};
 
 use super::Cluster;
 use super::configuration::name;
@@ -31,6 +32,14 @@ pub(super) struct EventLogs {
     pub messages: Vec<Due>,
     /// The last severity that the pager has received under each key.
     pub alerts: BTreeMap<String, Severity>,
+    /// The incidents get their explanations and remedies from the findings, as in the daemon. That takes longer.
+    has_findings: bool,
+}
+
+impl EventLogs {
+    pub fn with_findings() -> EventLogs {
+        EventLogs { has_findings: true, ..EventLogs::default() }
+    }
 }
 
 struct Watch {
@@ -110,7 +119,13 @@ impl Cluster {
         if watch.inputs != inputs {
             watch.inputs = inputs;
             let schedule = scheduler::schedule(xml::Document::clone(pacemaker.copy()), &settings).ok()?;
-            watch.health = Health::of(&schedule, watch.incidents.facts());
+            watch.health = if logs.has_findings {
+                let mut outside = Outside { now_s: settings.now_s, ..Outside::default() };
+                outside.published.facts = watch.incidents.facts().clone();
+                Snapshot::of_schedule(&schedule, &outside).health
+            } else {
+                Health::of(&schedule, watch.incidents.facts())
+            };
             let is_reportable = health::is_reportable(&schedule.state, &members);
             watch.incidents.handle_health(now, is_reportable.then(|| watch.health.clone()));
         }
@@ -143,6 +158,17 @@ impl Cluster {
         }
         logs.disks.extend(watch.incidents.poll_stored().map(|stored| (id, stored)));
         Some(watch.health.clone())
+    }
+
+    /// What `relevo status` reads on a node.
+    pub(super) fn snapshot(&self, id: NodeId) -> Option<Snapshot> {
+        let incidents = &self.event_logs.as_ref()?.watches.get(&id)?.incidents;
+        let cib = xml::Document::clone(self.hosts.get(&id)?.pacemaker.as_ref()?.copy());
+
+        let mut outside = Outside { now_s: self.wall_s(id), ..Outside::default() };
+        outside.published.facts = incidents.facts().clone();
+        outside.published.table = incidents.table().current(self.event_time_ms(id));
+        Snapshot::new(&cib.into(), &outside).ok()
     }
 
     pub(super) fn incidents(&self, id: NodeId) -> Vec<Incident> {

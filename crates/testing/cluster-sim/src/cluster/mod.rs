@@ -5,13 +5,14 @@
 //! and for the end; `drive` does for Pacemaker what the daemon does; `devices` has the agents; `faults` injects faults.
 //! `promotable`, `tickets`, `hangs`, `remotes` and `watchdogs` each have one feature with its invariants.
 //! `supervisor` has what survives the crash of a daemon, and `overlaps` runs clusters whose faults overlap with slow actions.
-//! `search` tries every order of a few events.
+//! `search` tries every order of a few events. `incidents` and `displays` check what the cluster reports.
 
 mod check;
 mod configuration;
 #[cfg(test)]
 mod corner_cases;
 mod devices;
+mod displays;
 mod drive;
 mod faults;
 mod fingerprint;
@@ -39,6 +40,7 @@ use base::NodeId;
 use check::Checks;
 use configuration::{Layout, initial, name};
 use devices::{AgentEnd, Cut};
+pub use displays::{run_displays, run_split};
 pub use fingerprint::Fingerprint;
 use host::Host;
 pub use incidents::run_incidents;
@@ -177,6 +179,8 @@ struct Cluster {
     /// How many of their instances may be promoted.
     promoted_max: usize,
     agents: Agents,
+    /// The faults that last until they are repaired.
+    faults: displays::Faults,
     /// The checks for overlapping faults, if the cluster has slow operations.
     judge: Option<Judge>,
     /// In a search: which nodes may be fenced.
@@ -283,6 +287,7 @@ impl Cluster {
             promoted_max: layout.promoted_max.max(1),
             judge: agents.has_slow_operations().then(Judge::default),
             agents,
+            faults: displays::Faults::default(),
             ledger: None,
             queried: None,
             tickets: layout
