@@ -6,7 +6,7 @@ use cib_model::properties;
 use xml::Document;
 
 use crate::keys::{Code, Key, Silenced};
-use crate::{Level, Problem, Reason};
+use crate::{Facts, Level, Origin, Problem, Reason};
 
 /// The property with the [`PlannedStop`]s, separated by spaces.
 pub const PLANNED_STOPS: &str = "relevo-planned-stops";
@@ -59,7 +59,34 @@ pub fn key(problem: &Problem) -> Option<Key> {
     Some(Key { code, subject: problem.resource.clone().or(problem.node.clone()) })
 }
 
-/// `subjects` are the names under which the problem's resource or node may have been silenced.
-pub(crate) fn is_silenced(silenced: &Silenced, problem: &Problem, subjects: &[&str]) -> bool {
-    key(problem).is_some_and(|key| silenced.covers_any(key.code, subjects))
+/// The resource and the node of a problem. They stay the same while its reason or level changes.
+pub(crate) type Site = (Option<String>, Option<String>);
+
+/// A problem that a key hides.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Acceptance {
+    pub key: Key,
+    pub site: Site,
+    /// It follows from the configuration, and not from a fault.
+    pub is_risk: bool,
+}
+
+/// The stored keys that cover a problem. `subjects` are the names under which its resource or node may have been silenced.
+pub(crate) fn acceptances(
+    silenced: &Silenced,
+    problem: &Problem,
+    subjects: &[&str],
+    facts: &Facts,
+) -> Vec<Acceptance> {
+    let Some(Key { code, .. }) = key(problem) else { return Vec::new() };
+    let is_risk = match problem.reason {
+        Reason::Unfenceable => facts.fencing_gap.is_some(),
+        Reason::LastVote => problem.origin == Origin::Fault && problem.detail.is_none(),
+        Reason::NoFailover => problem.origin == Origin::Fault && problem.node.is_none(),
+        _ => false,
+    };
+
+    let site = (problem.resource.clone(), problem.node.clone());
+    let keys = silenced.covering(code, subjects);
+    keys.map(|key| Acceptance { key: key.clone(), site: site.clone(), is_risk }).collect()
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cib_model::vip::{self, Part};
 use scheduler::ClusterState;
+use scheduler::observed::NodeState;
 
 use crate::{Level, Origin, Problem, Reason};
 
@@ -15,6 +16,10 @@ pub(crate) struct Checks {
     pub missing: BTreeMap<String, Problem>,
     /// For each address that a missing node seems to hold too.
     pub splits: BTreeMap<String, Problem>,
+    /// The addresses for which another host answers too.
+    pub contested: BTreeSet<String>,
+    /// The addresses whose check fails on all nodes, without banning them.
+    pub failing_everywhere: BTreeSet<String>,
     /// The addresses that have checks.
     pub checked: BTreeSet<String>,
     /// For each address, a usable node that passes all checks.
@@ -35,9 +40,13 @@ impl Checks {
             }
             checks.checked.extend(vip.parts(Part::Address).map(|address| address.id().to_string()));
 
+            if fails_everywhere(state, &vip) {
+                checks.failing_everywhere.extend(vip.parts(Part::Address).map(|it| it.id().to_string()));
+            }
+
             for (node, own) in state.nodes().filter(|(_, own)| own.is_online_and_clean()) {
                 let results = vip.results(&node.name);
-                let is_in_use = !own.standby && !own.maintenance && !own.shutting_down;
+                let is_in_use = is_in_use(own);
                 if is_in_use && results.iter().all(|it| it.level == Some(vip::Level::Healthy)) {
                     checks.refuges.insert(vip.leader.id().into(), node.name.to_string());
                 }
@@ -55,8 +64,11 @@ impl Checks {
                     }
                 }
 
-                let conflict =
-                    results.iter().find(|it| it.has_conflict && lacks_node && holds(vip.leader.id()));
+                let conflict = results.iter().find(|it| it.has_conflict && holds(vip.leader.id()));
+                if conflict.is_some() {
+                    checks.contested.insert(vip.leader.id().into());
+                }
+                let conflict = conflict.filter(|_| lacks_node);
                 if let Some(result) = conflict {
                     let problem = Problem {
                         resource: Some(vip.leader.id().into()),
@@ -106,6 +118,26 @@ impl Checks {
         }
         checks
     }
+}
+
+fn is_in_use(node: &NodeState) -> bool {
+    !node.standby && !node.maintenance && !node.shutting_down
+}
+
+/// A check that fails on all nodes may be at fault itself, so it does not show that the clients are unserved. That of a
+/// pair's last node is believed, and a required one stops the address.
+fn fails_everywhere(state: &ClusterState, vip: &vip::VirtualIp<'_>) -> bool {
+    let members = || state.nodes().filter(|(node, _)| node.is_cluster_node());
+    let mut failing = 0;
+    for (node, _) in members().filter(|(_, own)| own.is_online_and_clean() && is_in_use(own)) {
+        let results = vip.checks.iter().zip(vip.results(&node.name));
+        let failed: Vec<_> = results.filter(|(_, it)| it.level == Some(vip::Level::Failed)).collect();
+        if failed.is_empty() || failed.iter().any(|(check, _)| check.is_required) {
+            return false;
+        }
+        failing += 1;
+    }
+    failing >= members().count().min(2)
 }
 
 /// An error such as "Connection refused" does not tell several checks apart, so it gets the id of its check.

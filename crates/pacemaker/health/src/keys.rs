@@ -191,9 +191,14 @@ impl Silenced {
         self.0.contains(key) || self.0.contains(&key.for_all())
     }
 
-    /// Whether the code is silenced for all subjects, or for one of these.
+    /// The keys that silence the code for all subjects, or for one of these.
+    pub(crate) fn covering(&self, code: Code, subjects: &[&str]) -> impl Iterator<Item = &Key> {
+        let is_meant = |key: &Key| key.subject.as_deref().is_none_or(|it| subjects.contains(&it));
+        self.0.iter().filter(move |key| key.code == code && is_meant(key))
+    }
+
     pub(crate) fn covers_any(&self, code: Code, subjects: &[&str]) -> bool {
-        self.0.contains(&Key { code, subject: None }) || subjects.iter().any(|it| self.covers(&code.of(it)))
+        self.covering(code, subjects).next().is_some()
     }
 
     pub fn keys(&self) -> impl Iterator<Item = &Key> {

@@ -60,6 +60,8 @@ pub struct Health {
     pub relations: Relations,
     #[serde(skip)]
     pub(crate) silenced: keys::Silenced,
+    #[serde(skip)]
+    pub(crate) acceptances: Vec<accepted::Acceptance>,
     /// An operation that changes a resource is in progress.
     #[serde(skip)]
     pub(crate) is_busy: bool,
@@ -79,6 +81,8 @@ pub struct Primitive {
     pub is_changing: bool,
     /// It is in maintenance, or its stop is part of a drain.
     pub is_excused: bool,
+    /// It is an address that stays in place, because its check fails on all nodes.
+    pub is_kept: bool,
     pub failover: Failover,
 }
 
@@ -213,14 +217,6 @@ impl Health {
 
     fn has_quorum(&self) -> bool {
         self.problems.iter().all(|it| it.reason != Reason::NoQuorum)
-    }
-
-    fn add(&mut self, problem: Problem, is_silenced: bool) {
-        if is_silenced {
-            self.accepted.push(problem);
-        } else {
-            self.problems.push(problem);
-        }
     }
 
     pub fn problems_of<'a>(&'a self, resource: &'a str) -> impl Iterator<Item = &'a Problem> {

@@ -56,9 +56,14 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
     }
 
     for problem in found {
-        let is_silenced =
-            accepted::is_silenced(&health.silenced, &problem, problem.node.as_deref().as_slice());
-        health.add(problem, is_silenced);
+        let names = problem.node.as_deref();
+        let acceptances = accepted::acceptances(&health.silenced, &problem, names.as_slice(), facts);
+        if acceptances.is_empty() {
+            health.problems.push(problem);
+        } else {
+            health.accepted.push(problem);
+            health.acceptances.extend(acceptances);
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use crate::accepted::{self, PlannedStop};
 use crate::checks::Checks;
 use crate::intent::Intent;
-use crate::keys::{Code, Silenced};
+use crate::keys::Code;
 use crate::trials::{self, Repair, Trials};
 use crate::{Facts, Failover, Health, Level, Origin, Primitive, Problem, Reason, lacks_quorum};
 
@@ -154,19 +154,24 @@ impl Service<'_> {
         self.instances.iter().any(|it| self.state.resource_state(*it).managed)
     }
 
-    fn has_silenced(&self, silenced: &Silenced, problem: &Problem) -> bool {
-        let cib = &self.state.config.cib;
+    /// Whether a key hides the problem. The health keeps a record of those keys that may end with it.
+    fn accept(&self, problem: &Problem, facts: &Facts, health: &mut Health) -> bool {
+        let silenced = &health.silenced;
         let mut names = self.lineage();
-        if problem.reason != Reason::NoFailover {
-            return accepted::is_silenced(silenced, problem, &names);
+        let mut is_implied = false;
+        if problem.reason == Reason::NoFailover {
+            // The members of a group fail over together, and their warning has the key of the first.
+            let members = &self.state.resource(self.state.config.top(self.first())).children;
+            names.extend(members.iter().map(|it| self.state.resource(*it).configured_id().as_str()));
+            is_implied = (!self.is_managed() && silenced.covers_any(Code::Unmanaged, &names))
+                || (silenced.covers_any(Code::LeftOver, &names)
+                    && !trials::left_overs(&self.state.config.cib, &names).is_empty());
         }
 
-        // The members of a group fail over together, and their warning has the key of the first.
-        let members = &self.state.resource(self.state.config.top(self.first())).children;
-        names.extend(members.iter().map(|it| self.state.resource(*it).configured_id().as_str()));
-        accepted::is_silenced(silenced, problem, &names)
-            || (!self.is_managed() && silenced.covers_any(Code::Unmanaged, &names))
-            || (silenced.covers_any(Code::LeftOver, &names) && !trials::left_overs(cib, &names).is_empty())
+        let acceptances = accepted::acceptances(silenced, problem, &names, facts);
+        let is_accepted = is_implied || !acceptances.is_empty();
+        health.acceptances.extend(acceptances);
+        is_accepted
     }
 
     /// Names the replicas that their agent has not made eligible for promotion.
@@ -211,7 +216,8 @@ pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, he
     for service in all(state) {
         let mut problems = assessment.problems(&service);
         health.primitives.insert(service.id.into(), assessment.describe(&service, &problems));
-        health.accepted.extend(problems.extract_if(.., |it| service.has_silenced(&health.silenced, it)));
+        let accepted: Vec<_> = problems.extract_if(.., |it| service.accept(it, facts, health)).collect();
+        health.accepted.extend(accepted);
 
         if assessment.checks.helpers.contains(service.id) {
             // It stops and moves with the address, so only a failed operation of its own counts.
@@ -434,15 +440,25 @@ impl<'a, 't> Assessment<'a, 't> {
             |name| state.config.node_named(name).is_some_and(|it| crate::is_in_standby(state.node_state(it)));
         let mut stops = PlannedStop::all(&state.config.cib, state.config.settings.now_s);
         let top = state.resource(state.config.top(service.first())).configured_id();
+        let failover = self.failover(service, problems);
+        let place = Place {
+            nodes,
+            address: address.flatten(),
+            may_run_elsewhere: false,
+            has_spare: matches!(failover, Failover::To(_)),
+            is_contested: self.checks.contested.contains(service.id),
+        };
         Primitive {
-            place: Place { nodes, address: address.flatten(), may_run_elsewhere: false },
+            place,
             owner: self.checks.owners.get(service.id).cloned().unwrap_or_else(|| top.to_string()),
             is_service: !resource.is_fence_device
                 && !resource.is_connection
                 && !self.checks.helpers.contains(service.id),
             is_fence_device: resource.is_fence_device,
             is_promotable,
-            failover: self.failover(service, problems),
+            failover,
+            is_kept: self.checks.failing_everywhere.contains(service.id)
+                && problems.iter().any(|it| it.is_failed_check() && it.level == Level::Down),
             is_changing: self.is_planned(service, service.serving_role()),
             is_excused: (service.is_unmonitored() && self.loss_in_maintenance(service).is_none())
                 || stops.any(|it| it.resource == service.id && is_in_standby(it.node)),

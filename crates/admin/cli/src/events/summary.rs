@@ -2,7 +2,6 @@
 
 use base::ExitCode;
 use event_log::history::{Availability, Failover, Interval, Summary, duration};
-use event_log::incident::Bound;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use snapshot::history::EventLog;
@@ -77,7 +76,7 @@ fn lines(summary: &Summary<'_>) -> Vec<String> {
                 .to_node
                 .as_ref()
                 .map_or("no recovery recorded".into(), |node| format!("recovered on {node}"));
-            let bound = if outage.undetected_ms > 0 { Bound::AtMost } else { Bound::Exact };
+            let bound = failover.bound(&outage.resource);
             format!("    {}: down for {}, {end}", outage.resource, bound.qualify(outage.downtime_ms(to_ms)))
         }));
     }

@@ -34,7 +34,7 @@ pub(super) fn phase_name(l: Language, phase: Phase) -> &'static str {
 pub(super) fn outcome(failover: &Failover, viewer: &Viewer) -> Markup {
     html! {
         @if !failover.is_recovered() { (pill(Tone::Bad, viewer.language.say("No recovery recorded", "Sin recuperación registrada"))) " " }
-        (duration(failover.downtime_ms(viewer.now_ms())))
+        (failover.downtime(viewer.now_ms()).text(viewer.language))
     }
 }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Action, Interval, OPEN, SETTLE_MS, Timed};
 use crate::Event;
-use crate::incident::{Incident, Trigger};
+use crate::incident::{Bound, Incident, Trigger};
 
 /// The most steps that are listed for one failover. Further ones still extend its phases.
 const STEPS_MAX: usize = 500;
@@ -90,6 +90,9 @@ pub struct Outage {
     /// The time before it since the last passed monitor, in which the resource may have been down already.
     #[serde(default)]
     pub undetected_ms: u64,
+    /// The address stayed in place while its check failed on all nodes, so the clients may have been served.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_address_kept: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -106,11 +109,15 @@ pub struct Failover {
     pub phases: BTreeMap<Phase, Interval>,
     pub steps: Vec<Step>,
     pub outages: Vec<Outage>,
+    /// For each resource with an outage, as its incident gives it.
+    bounds: BTreeMap<String, Bound>,
 }
 
 impl Failover {
     /// `None` for an incident in which nothing failed or was fenced.
     pub(super) fn of(incident: Incident, entries: &[Timed<'_>]) -> Option<Failover> {
+        let bounds =
+            incident.outages.iter().map(|it| (it.resource.clone(), incident.bound(&it.resource))).collect();
         let cause = match incident.trigger {
             Trigger::NodeLost { nodes, .. } => Cause::NodeLost { node: nodes.into_iter().next()? },
             Trigger::OperationFailed { resource, operation, node, .. } => {
@@ -133,6 +140,7 @@ impl Failover {
             phases: BTreeMap::new(),
             steps: Vec::new(),
             outages: incident.outages,
+            bounds,
         };
         // Since when each node has waited for its fencing.
         let mut waiting: BTreeMap<&str, i64> = BTreeMap::new();
@@ -189,8 +197,15 @@ impl Failover {
 
     /// The longest downtime of a resource, up to `now_ms`.
     #[must_use]
-    pub fn downtime_ms(&self, now_ms: i64) -> u64 {
-        self.outages.iter().map(|outage| outage.observed_ms(now_ms)).max().unwrap_or(0)
+    pub fn downtime(&self, now_ms: i64) -> base::Text {
+        let longest = downtimes_ms(&self.outages, now_ms).into_iter().max_by_key(|(_, ms)| *ms);
+        let (resource, longest_ms) = longest.unwrap_or_default();
+        self.bound(resource).qualify(longest_ms)
+    }
+
+    #[must_use]
+    pub fn bound(&self, resource: &str) -> Bound {
+        self.bounds.get(resource).copied().unwrap_or(Bound::Exact)
     }
 
     /// Whether the log shows the recovery of all resources that became unavailable.
@@ -198,6 +213,19 @@ impl Failover {
     pub fn is_recovered(&self) -> bool {
         self.outages.iter().all(|outage| outage.to_node.is_some())
     }
+}
+
+/// The total downtime of each resource, up to `now_ms`.
+pub(crate) fn downtimes_ms<'a>(
+    outages: impl IntoIterator<Item = &'a Outage>,
+    now_ms: i64,
+) -> BTreeMap<&'a str, u64> {
+    let mut totals_ms: BTreeMap<&str, u64> = BTreeMap::new();
+    for outage in outages {
+        let total_ms = totals_ms.entry(&outage.resource).or_default();
+        *total_ms = total_ms.saturating_add(outage.downtime_ms(now_ms));
+    }
+    totals_ms
 }
 
 impl Outage {

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::incident::{Bound, Incident};
 use crate::{Entry, Event};
 
+pub(crate) use failovers::downtimes_ms;
 pub use failovers::{Cause, Failover, Outage, Phase, Step};
 pub use gaps::{Gap, GapReason};
 pub(crate) use placement::StatusChange;
@@ -90,6 +91,8 @@ pub struct ResourceHistory {
     pub failures_ms: Vec<i64>,
     /// The ends of its uptimes that lie between the last passed monitor and a failed one.
     pub undetected: Vec<Interval>,
+    /// The outages for which an incident gives only an upper limit.
+    pub doubtful: Vec<Interval>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -114,13 +117,16 @@ pub struct Availability {
     pub outages: usize,
     pub longest_outage_ms: u64,
     pub failures: usize,
+    /// The clients may have been served during a part of the downtime.
+    #[serde(skip)]
+    pub is_doubtful: bool,
 }
 
 impl Availability {
     /// The downtime, including the time for which a failure may have gone unnoticed.
     #[must_use]
     pub fn downtime(&self) -> base::Text {
-        let bound = if self.undetected_ms > 0 { Bound::AtMost } else { Bound::Exact };
+        let bound = if self.undetected_ms > 0 || self.is_doubtful { Bound::AtMost } else { Bound::Exact };
         bound.qualify(self.down_ms + self.undetected_ms)
     }
 
@@ -212,6 +218,12 @@ impl History {
         if let Some(current) = current {
             resources.retain(|id, _| current.contains_key(id));
         }
+
+        for incident in incidents {
+            for outage in incident.outages.iter().filter(|it| incident.bound(&it.resource) == Bound::AtMost) {
+                resources.entry(outage.resource.clone()).and_modify(|it| it.doubtful.push(outage.time));
+            }
+        }
         History { resources, gaps, failovers }
     }
 
@@ -258,6 +270,8 @@ impl ResourceHistory {
         }
         figures.undetected_ms =
             self.undetected.iter().filter_map(|it| it.within(period)).map(Interval::length_ms).sum();
+        figures.is_doubtful =
+            figures.down_ms > 0 && self.doubtful.iter().any(|it| it.within(period).is_some());
         figures.up_ms = figures.up_ms.saturating_sub(figures.undetected_ms);
 
         let known_ms = figures.up_ms + figures.down_ms + figures.disabled_ms;

@@ -90,8 +90,8 @@ fn a_node_failure_has_phases_and_downtime() {
         [(Phase::Detection, 3_000), (Phase::Fencing, 20_000), (Phase::Stop, 400), (Phase::Start, 2_100)];
     assert_eq!(phases(failover), expected);
     assert_eq!(
-        (failover.downtime_ms(100_000), failover.is_recovered(), failover.outages.len()),
-        (24_000, true, 2)
+        (failover.downtime(100_000).english, failover.is_recovered(), failover.outages.len()),
+        ("24 s".into(), true, 2)
     );
     let runs: Vec<_> = history.resources["vip"]
         .runs

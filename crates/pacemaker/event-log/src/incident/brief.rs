@@ -1,16 +1,12 @@
 //! An incident in the four parts that every screen and message shows.
 
-use std::collections::BTreeSet;
-
 use base::{Text, text};
 
-use super::{Bound, Failure, Incident, State, Trigger, Wait};
-use crate::health::{Level, Origin, Problem, Reason};
+use super::{Bound, Failure, Incident, Trigger, Wait};
+use crate::health::{Origin, Problem, Reason};
 use crate::history::duration;
 use crate::one_line;
 
-/// Downtimes that differ by less than this are given as one.
-const ALIKE_MS: u64 = 500;
 const SUBJECT_CHARS_MAX: usize = 80;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,7 +32,7 @@ impl Bound {
 }
 
 /// The names, and in English the verb that agrees with them. The Spanish sentences need none.
-fn with_verb(names: &[impl AsRef<str>], singular: &str, plural: &str) -> Text {
+pub(super) fn with_verb(names: &[impl AsRef<str>], singular: &str, plural: &str) -> Text {
     let list = Text::list(names);
     let verb = if names.len() == 1 { singular } else { plural };
     text!("{list} {verb}", "{list:#}")
@@ -82,6 +78,7 @@ impl Incident {
     /// The node, and what its agent or check has reported.
     fn short_cause(&self) -> Option<String> {
         let (node, words) = match (&self.cause, &self.trigger) {
+            _ if self.is_split => return Some("split".into()),
             (Some(cause), _) if matches!(cause.reason, Reason::LinkDown { .. }) => {
                 return Some(cause.summary().english);
             }
@@ -96,81 +93,8 @@ impl Incident {
         Some(unnamed.map_or_else(|| words.clone(), |node| format!("{node}: {words}")))
     }
 
-    fn impact(&self, now_ms: i64) -> Text {
-        let down = Vec::from_iter(self.unavailable().collect::<BTreeSet<_>>());
-        let first = self.problems.first();
-        let lasting = self
-            .problems
-            .iter()
-            .find(|it| it.level > Level::Degraded || matches!(it.reason, Reason::Flapping { .. }));
-
-        if self.waits.contains(&Wait::Quorum) {
-            return text!("services may be down", "los servicios pueden estar caídos");
-        }
-        let is_out_of_sight = |id: &&str| self.places.get(*id).is_some_and(|it| it.may_run_elsewhere);
-        if !down.is_empty() && (self.may_be_split() || down.iter().all(is_out_of_sight)) {
-            let names = Text::list(&down);
-            return text!("{names} may be down", "{names:#} quizá sin servicio");
-        }
-        if !down.is_empty() {
-            let down = with_verb(&down, "is", "are");
-            return text!("{down} down", "{down:#} sin servicio");
-        }
-        if let Some(problem) = lasting.or(self.duplicates.first()) {
-            return problem.summary();
-        }
-        // After a later outage, the first downtime is no longer the news.
-        let is_outdated = first.is_some() && self.concurrent_outage.is_some();
-        if let Some(downtime) = self.downtime(now_ms).filter(|_| !is_outdated) {
-            return downtime;
-        }
-
-        match (first.map(|it| &it.reason), &self.concurrent_outage) {
-            (Some(Reason::Unfenceable | Reason::FenceDeviceFailed), _) => {
-                text!("fencing does not work", "el fencing no funciona")
-            }
-            (Some(_), _) => text!("failover is at risk", "la conmutación está en riesgo"),
-            _ if self.has_unknown_downtime() => {
-                text!("the downtime is unknown", "se desconoce la inactividad")
-            }
-            (_, Some(_)) => text!("there was no further downtime", "no hubo más inactividad"),
-            _ => text!("no downtime was observed", "no se observó inactividad"),
-        }
-    }
-
-    /// A lost node that could not be fenced may still serve clients.
-    fn may_be_split(&self) -> bool {
-        self.is_open()
-            && matches!(self.trigger, Trigger::NodeLost { .. })
-            && self.fencing.iter().any(|it| it.fenced_by.is_none() && it.last_failure.is_some())
-    }
-
-    fn has_unknown_downtime(&self) -> bool {
-        self.state == State::Unobserved
-            || !self.unobserved.is_empty()
-            || self.outages.iter().any(|it| it.is_unobserved)
-            || matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. })
-            || matches!(self.trigger, Trigger::ClusterInterrupted { .. })
-            || self.cause.as_ref().is_some_and(|it| it.reason == Reason::NoQuorum)
-    }
-
-    /// The services that were seen to be down, with the longest of their downtimes.
-    fn downtime(&self, now_ms: i64) -> Option<Text> {
-        let mut totals_ms = self.downtimes_ms(now_ms);
-        totals_ms.retain(|id, _| self.outages.iter().any(|it| it.resource == *id && !it.is_unobserved));
-        let (worst, longest_ms) = totals_ms.iter().max_by_key(|(_, ms)| **ms)?;
-        let bound = match self.bound(worst) {
-            Bound::Exact if totals_ms.values().any(|ms| longest_ms - ms >= ALIKE_MS) => Bound::AtMost,
-            bound => bound,
-        };
-
-        let names = with_verb(&Vec::from_iter(totals_ms.keys()), "was", "were");
-        let time = bound.qualify(*longest_ms);
-        Some(text!("{names} down for {time}", "{names:#} sin servicio durante {time:#}"))
-    }
-
     fn root_cause(&self) -> Text {
-        self.cause.as_ref().map_or_else(|| self.trigger.describe(), explained)
+        self.split().or(self.cause.as_ref().map(explained)).unwrap_or_else(|| self.trigger.describe())
     }
 
     /// The place of the service that matters most, which is one that is down or else an address, and of those beside it.
@@ -191,6 +115,10 @@ impl Incident {
         }
 
         let names = with_verb(&names, "is", "are");
+        let mut ongoing = self.outages.iter().filter(|it| it.is_ongoing()).peekable();
+        if ongoing.peek().is_some() && ongoing.all(|it| it.is_address_kept) {
+            return text!("{names} kept in place", "{names:#} sin traslado");
+        }
         if self.waits.contains(&Wait::Quorum) || main.may_run_elsewhere || self.may_be_split() {
             return text!(
                 "{names} not in service in this partition",

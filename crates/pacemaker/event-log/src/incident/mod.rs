@@ -3,6 +3,7 @@
 //! They are stored in a [`table`], which the commands, the web UI and the notifications only print.
 
 mod brief;
+mod impact;
 pub mod legacy;
 mod report;
 pub mod table;
@@ -17,7 +18,7 @@ pub use timeline::locate;
 
 use crate::decision::Action;
 use crate::health::{Level, Problem, Reason};
-use crate::history::{Interval, OPEN, Outage};
+use crate::history::{Interval, OPEN, Outage, downtimes_ms};
 
 /// For how long after its end an incident is mentioned in the status.
 const RECENT_MS: i64 = 3_600_000;
@@ -46,8 +47,17 @@ pub struct Incident {
     pub duplicates: Vec<Problem>,
     /// The periods in it for which this node cannot tell what was running.
     pub unobserved: Vec<Interval>,
-    /// The node that opened it. During a partition, each side has its own incidents.
+    /// The node that opened it.
     pub observer: Option<String>,
+    /// The nodes that have opened it on the other sides of a partition.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub other_observers: BTreeSet<String>,
+    /// Its observers have carried on without each other.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_split: bool,
+    /// Another host has answered for one of its addresses, and may have drawn the clients.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_contested: bool,
     /// The services that it concerns, or else a few others, by id.
     pub places: BTreeMap<String, Place>,
     /// Its failed operations, oldest first.
@@ -80,6 +90,12 @@ pub struct Place {
     /// The observer is cut off from an unfenced node, which may have the address.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_run_elsewhere: bool,
+    /// Another node could take the service over.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_spare: bool,
+    /// Another host answers for the address too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_contested: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -248,6 +264,9 @@ impl Incident {
             duplicates: Vec::new(),
             unobserved: Vec::new(),
             observer: None,
+            other_observers: BTreeSet::new(),
+            is_split: false,
+            was_contested: false,
             places: BTreeMap::new(),
             failures: Vec::new(),
             fencing: Vec::new(),
@@ -332,16 +351,7 @@ impl Incident {
     /// The observed downtime of the resource that had the most, up to `now_ms`.
     #[must_use]
     pub fn downtime_ms(&self, now_ms: i64) -> u64 {
-        self.downtimes_ms(now_ms).into_values().max().unwrap_or(0)
-    }
-
-    fn downtimes_ms(&self, now_ms: i64) -> BTreeMap<&str, u64> {
-        let mut totals_ms: BTreeMap<&str, u64> = BTreeMap::new();
-        for outage in &self.outages {
-            let total_ms = totals_ms.entry(&outage.resource).or_default();
-            *total_ms = total_ms.saturating_add(outage.downtime_ms(now_ms));
-        }
-        totals_ms
+        downtimes_ms(&self.outages, now_ms).into_values().max().unwrap_or(0)
     }
 
     #[must_use]
@@ -360,8 +370,11 @@ impl Incident {
             self.problems.iter().filter(|it| it.reason == Reason::MayRunTwice).chain(&self.duplicates);
         let has_survived_loss = matches!(self.trigger, Trigger::NodeLost { .. })
             && splits.any(|it| it.resource.as_deref() == Some(resource));
-        let was_undetected = own().any(|it| it.undetected_ms > 0);
-        if has_survived_loss || was_undetected || !self.unobserved.is_empty() {
+        let unfenced = self.unfenced_nodes();
+        let may_have_worked = own().any(|it| {
+            it.undetected_ms > 0 || it.is_address_kept || unfenced.contains(&it.from_node.as_str())
+        });
+        if has_survived_loss || may_have_worked || !self.unobserved.is_empty() {
             Bound::AtMost
         } else {
             Bound::Exact

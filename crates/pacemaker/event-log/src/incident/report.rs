@@ -9,7 +9,7 @@ use serde_json::json;
 use super::{Bound, Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
 use crate::format::{attribute_change, one_line};
 use crate::health::Problem;
-use crate::history::{Interval, OPEN, Outage};
+use crate::history::{Interval, OPEN, Outage, duration};
 use crate::{Change, Entry, Formatter};
 
 /// The most lines in a section of a report.
@@ -249,6 +249,9 @@ fn impact(outage: &Outage, bound: Bound, now_ms: i64) -> String {
         if outage.is_promotion { ("no promoted instance", "promoted") } else { ("unavailable", "running") };
     let course = match &outage.to_node {
         _ if outage.is_unobserved => "downtime unknown".to_string(),
+        _ if outage.is_address_kept => {
+            format!("its check has failed on all nodes for {}", duration(outage.downtime_ms(now_ms)))
+        }
         _ if outage.is_ongoing() => format!("{missing} for {time} so far"),
         Some(node) => format!("{missing} for {time}, then {back} on {node}"),
         None => format!("{missing} for {time}, then stopped on purpose"),
@@ -268,11 +271,12 @@ impl Serialize for Incident {
                 "resource": outage.resource, "from_node": outage.from_node, "to_node": outage.to_node,
                 "began_ms": outage.time.from_ms, "ended_ms": end_ms, "is_ongoing": outage.is_ongoing(),
                 "is_promotion": outage.is_promotion, "undetected_ms": outage.undetected_ms,
+                "is_address_kept": outage.is_address_kept,
             })
         };
         let period = |time: &Interval| json!({"began_ms": time.from_ms, "ended_ms": (time.to_ms != OPEN).then_some(time.to_ms)});
         json!({
-            "observer": self.observer, "places": self.places,
+            "observer": self.observer, "other_observers": self.other_observers, "places": self.places,
             "id": self.id, "state": self.state, "summary": self.headline(self.updated_ms), "trigger": self.trigger,
             "began_ms": self.began_ms, "ended_ms": (self.state == State::Resolved).then_some(self.updated_ms),
             "outages": self.outages.iter().map(outage).collect::<Vec<_>>(), "failures": self.failures,

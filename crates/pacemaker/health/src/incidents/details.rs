@@ -385,4 +385,5 @@ pub(super) fn summarise(incident: &mut Incident, health: &Health) {
         named.truncate(BYSTANDERS_MAX);
     }
     incident.places = named.into_iter().map(|(id, it)| (id.clone(), it.place.clone())).collect();
+    incident.was_contested |= incident.places.values().any(|it| it.is_contested);
 }

@@ -2,7 +2,7 @@
 //!
 //! A row has claims, and ends when the health has had no problem for any of them for a moment. A failure that was recovered
 //! between two assessments of the health makes a claim too. Once a row has been sent as a warning, it takes no critical claim,
-//! so an outage is always a new alert.
+//! so an outage is always a new alert. The second copy of an address in a split is the exception.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,6 +36,8 @@ pub(super) struct Step<'a> {
     pub timers: &'a mut Vec<Timer>,
     /// Makes a new row, unless the DC runs an earlier release and opens the incidents itself.
     pub new_row: Option<&'a mut dyn FnMut() -> Row>,
+    /// The id for the loss of a node, which the other side of a [split](super::splits) uses too.
+    pub loss_id: Option<String>,
     /// This node, if it has just formed the cluster after a power loss or reset.
     pub interrupted_node: Option<&'a str>,
     /// Hosts take different times to boot, so only failures open incidents for now.
@@ -156,6 +158,13 @@ impl Keeper {
         self.newest.as_ref().is_some_and(|(id, _)| *id == row.incident.id)
     }
 
+    fn rename_newest(&mut self, rows: &mut [Row], id: String) {
+        if let (Some(row), Some((newest, _))) = (rows.last_mut(), &mut self.newest) {
+            row.incident.id.clone_from(&id);
+            *newest = id;
+        }
+    }
+
     /// When all nodes go down together, none is left to record the loss of another or to measure the outage.
     fn claim_interruption(&mut self, rows: &mut Vec<Row>, step: &mut Step<'_>) {
         let Some(node) = step.interrupted_node else { return };
@@ -184,6 +193,7 @@ impl Keeper {
                 is_promotion: service.is_promotable,
                 is_unobserved: true,
                 undetected_ms: 0,
+                is_address_kept: false,
             });
         }
     }
@@ -221,6 +231,9 @@ impl Keeper {
                 if !self.join(rows, &claim, step.health) && step.new_row.is_some() {
                     self.open(rows, claim, None, entry.at_ms, step);
                     opener = self.details.trigger_of(&entry.event);
+                    if let Some(id) = step.loss_id.take_if(|_| is_loss(entry)) {
+                        self.rename_newest(rows, id);
+                    }
                 }
             }
         }
@@ -274,6 +287,15 @@ impl Keeper {
     }
 
     fn claim_findings(&mut self, rows: &mut Vec<Row>, findings: &[Judged<'_>], step: &mut Step<'_>) {
+        // A second copy of an address shows that the loss of a node is a split, which stays one incident.
+        for finding in findings.iter().filter(|it| it.is_due && it.problem.reason == Reason::MayRunTwice) {
+            let is_claimed = rows.iter().any(|row| row.claims.contains(&finding.claim));
+            let loss = rows.iter_mut().rfind(|row| matches!(row.incident.trigger, Trigger::NodeLost { .. }));
+            if let Some(row) = loss.filter(|_| !is_claimed) {
+                row.claims.push(finding.claim.clone());
+            }
+        }
+
         for finding in findings.iter().filter(|it| it.is_due) {
             if !self.join(rows, &finding.claim, step.health) && !step.is_booting {
                 self.open(rows, finding.claim.clone(), Some(finding.problem), finding.since_ms, step);
@@ -313,9 +335,8 @@ impl Keeper {
             if !rows.iter().any(is_meant) {
                 self.open(rows, claim.clone(), Some(problem), step.now_ms, step);
             }
-            for row in
-                rows.iter_mut().filter(|row| is_meant(row) && !row.incident.duplicates.contains(problem))
-            {
+            let is_known = |row: &Row| row.incident.duplicates.iter().any(|it| it.is_like(problem));
+            for row in rows.iter_mut().filter(|row| is_meant(row) && !is_known(row)) {
                 row.incident.duplicates.push(problem.clone());
             }
         }
@@ -486,6 +507,7 @@ impl Keeper {
                     last.time.to_ms = outage.time.to_ms.max(last.time.from_ms);
                     last.to_node.clone_from(&outage.to_node);
                     last.is_unobserved = outage.is_unobserved;
+                    last.is_address_kept = outage.is_address_kept;
                 }
                 Some(last) if is_own && is_full => {
                     let from_ms =
@@ -582,6 +604,11 @@ impl Keeper {
             }
         }
     }
+}
+
+/// Whether this node has just lost contact with another.
+pub(super) fn is_loss(entry: &Entry) -> bool {
+    !entry.is_late && matches!(entry.event, Event::Lost { .. } | Event::Stalled { .. })
 }
 
 fn has_interrupted(row: &Row, resource: &str) -> bool {

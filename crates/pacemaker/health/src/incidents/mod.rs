@@ -11,6 +11,7 @@ mod keeper;
 mod outages;
 mod quorum;
 mod silences;
+mod splits;
 #[cfg(test)]
 mod tests;
 
@@ -18,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use event_log::health::Report;
 use event_log::history::Interval;
-use event_log::incident::table::{Row, Subject, Table};
-use event_log::incident::{Incident, State, Trigger};
+use event_log::incident::table::{Row, Table};
+use event_log::incident::{Incident, Trigger};
 use event_log::notification::{Attempt, Due, Outbox, Target, Turn};
 use event_log::{Entry, Event};
 use grace::Timer;
@@ -27,6 +28,7 @@ use keeper::{Keeper, Step};
 use outages::{Checkpoint, Outages};
 use serde::{Deserialize, Serialize};
 use silences::Silences;
+use splits::{cut_off, dismissed, standing};
 
 use crate::keys::Key;
 use crate::{Facts, Health, Origin};
@@ -95,6 +97,8 @@ pub struct Update {
     /// Only from the keeper.
     shared: Option<(Facts, Vec<Timer>)>,
     checkpoint: Option<Checkpoint>,
+    /// See [`Incidents::loss_id`]. It is sent with `shared`.
+    loss_id: Option<String>,
 }
 
 #[derive(Debug)]
@@ -162,6 +166,8 @@ pub struct Incidents {
     /// What this node has last sent as the keeper.
     shared: Option<(Facts, Vec<Timer>)>,
     checkpoint: Option<Checkpoint>,
+    /// The id for the next loss of a node. All members know it, so that the sides of a [split](splits) agree on it.
+    loss_id: Option<String>,
     report: Option<Report>,
     keeper: Keeper,
     silences: Silences,
@@ -192,6 +198,7 @@ impl Incidents {
             timers: stored.timers,
             shared: None,
             checkpoint: None,
+            loss_id: None,
             report: None,
             keeper: Keeper::default(),
             silences: Silences::default(),
@@ -355,13 +362,13 @@ impl Incidents {
                     .rposition(|it| it.id.as_ref().is_some_and(|id| row.entry_ids.contains(id)));
                 self.events.drain(..last.map_or(0, |index| index + 1));
             }
-            self.table.merge(row);
-            self.has_changed = true;
+            self.receive(row);
         }
         self.drop_duplicates();
 
         if let Some((facts, timers)) = update.shared.filter(|_| !self.is_keeper()) {
             self.facts = facts;
+            self.loss_id = update.loss_id;
             self.has_changed |= self.timers != timers;
             self.timers = timers;
             self.shift_shared(behind_ms.unwrap_or(0));
@@ -524,6 +531,44 @@ impl Incidents {
         self.has_changed = true;
     }
 
+    /// Takes a row of another node, which may be its side's view of a split.
+    fn receive(&mut self, row: Row) {
+        self.has_changed = true;
+        let known = self.table.row_mut(&row.incident.id).filter(|it| !it.is_converted && !row.is_converted);
+        let Some(known) = known.filter(|it| splits::observers(it) != splits::observers(&row)) else {
+            return self.table.merge(row);
+        };
+        if splits::observers(known).is_superset(&splits::observers(&row)) {
+            return;
+        }
+
+        let is_united = splits::observers(&row).is_superset(&splits::observers(known));
+        let united = if is_united { row.clone() } else { splits::unite(known, &row) };
+        let own = std::mem::replace(known, united.clone());
+        for view in [own, row].iter().filter(|it| it.incident.observer != united.incident.observer) {
+            self.supersede(view, &united);
+        }
+        if !is_united {
+            self.commit(united);
+        }
+    }
+
+    /// Drops what else a side has concluded, if it was cut off from the clients too.
+    fn supersede(&mut self, view: &Row, united: &Row) {
+        if view.incident.observer.as_ref() == Some(&self.node) {
+            self.keeper = Keeper::default();
+        }
+        if standing(view) >= standing(united) {
+            return;
+        }
+
+        let mut later = self.table.rows.clone();
+        later.retain(|row| row.incident.observer == view.incident.observer && row.sequence > view.sequence);
+        for row in later.iter().filter(|row| row.incident.is_open() && !row.was_sent()) {
+            self.commit(dismissed(row, self.now.wall_ms));
+        }
+    }
+
     /// An earlier release derives its own incident from a failure that has a row. It matters only if it was sent.
     fn drop_duplicates(&mut self) {
         if self.table.rows.iter().any(|row| row.is_converted) {
@@ -554,11 +599,16 @@ impl Incidents {
             }
         }
 
+        if self.loss_id.is_none() {
+            self.loss_id = Some(event_log::short_id(&format!("{} at {}", self.seed, self.now.monotonic_ms)));
+            self.shared = None;
+        }
+
         let shared = Some((self.facts.clone(), self.long_timers()));
         if shared != self.shared {
             self.has_changed |= self.shared.as_ref().is_none_or(|(_, timers)| *timers != self.long_timers());
             self.shared.clone_from(&shared);
-            self.send(Update { shared, ..Update::default() });
+            self.send(Update { shared, loss_id: self.loss_id.clone(), ..Update::default() });
         }
     }
 
@@ -598,6 +648,12 @@ impl Incidents {
             && std::mem::take(&mut self.was_interrupted)
             && self.roles.partition.members.is_subset(&self.roles.peers);
 
+        // A side without quorum serves nothing, and reports that in an incident of its own.
+        let loss_id = self
+            .loss_id
+            .take_if(|_| self.events.iter().any(keeper::is_loss))
+            .filter(|id| health.has_quorum() && self.table.rows.iter().all(|row| row.incident.id != *id));
+
         let now_ms = self.now.wall_ms;
         let mut sequence = self.table.next_sequence();
         let mut new_row = || {
@@ -612,6 +668,7 @@ impl Incidents {
             events: self.events.drain(..).collect(),
             timers: &mut self.timers,
             new_row: if has_earlier_dc { None } else { Some(&mut new_row) },
+            loss_id,
             interrupted_node: was_interrupted.then_some(self.node.as_str()),
             is_booting: self.now.monotonic_ms < self.booted_ms,
             now_ms,
@@ -669,48 +726,4 @@ impl Incidents {
             }
         }
     }
-}
-
-/// Whether a row is the view of a node that was itself cut off: it could tell nobody, and a partition with quorum has a row about
-/// the loss of that node. Sending it now would blame the nodes that kept working.
-fn is_cut_off(row: &Row, table: &Table) -> bool {
-    let Some(observer) = row.incident.observer.as_ref() else {
-        return false;
-    };
-    let standing = |it: &Row| {
-        (
-            it.was_sent(),
-            !it.has(&Subject::Quorum),
-            it.incident.fencing.iter().any(|own| own.fenced_by.is_some()),
-            it.incident.unavailable().next().is_none(),
-        )
-    };
-    table.rows.iter().any(|other| {
-        matches!(&other.incident.trigger, Trigger::NodeLost { nodes, quorum_lost: false } if nodes.contains(observer))
-            && !other.entry_ids.is_disjoint(&row.entry_ids)
-            && standing(other) > standing(row)
-    })
-}
-
-/// Those rows and the later ones of their observers, ended without a message.
-fn cut_off(table: &Table, now_ms: i64) -> Vec<Row> {
-    let mut observers = Vec::new();
-    let mut rows = Vec::new();
-    for row in table.rows.iter().filter(|row| row.incident.is_open() && !row.was_sent()) {
-        if observers.contains(&&row.incident.observer) || is_cut_off(row, table) {
-            observers.push(&row.incident.observer);
-            rows.push(row.clone());
-        }
-    }
-
-    for row in &mut rows {
-        row.claims.clear();
-        row.incident.trigger =
-            Trigger::NodeStalled { node: row.incident.observer.clone().unwrap_or_default() };
-        row.incident.cause = None;
-        row.incident.outages.clear();
-        row.incident.fencing.clear();
-        row.incident.end(State::Unobserved, now_ms);
-    }
-    rows
 }

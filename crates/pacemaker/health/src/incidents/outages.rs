@@ -42,6 +42,9 @@ struct Service {
     evidence: Evidence,
     /// This address is still in place, but the instance of that clone on its node has failed.
     awaits: Option<String>,
+    /// More than a check has shown the ongoing outage.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_confirmed: bool,
     /// Its last period of maintenance.
     #[serde(skip_serializing_if = "Option::is_none")]
     maintenance: Option<Interval>,
@@ -58,6 +61,8 @@ pub(super) struct Outages {
     ended: Vec<Outage>,
     /// The services that have just been found failed after maintenance, with the time for which they were not monitored.
     failed_unmonitored: Vec<(String, Interval)>,
+    /// The nodes that have started nothing since they joined, with that time.
+    newcomers: BTreeMap<String, i64>,
     /// When the checkpoint arrived. It includes the earlier events.
     restored_ms: Option<i64>,
 }
@@ -110,6 +115,9 @@ impl Outages {
 
     pub fn shift(&mut self, by_ms: i64) {
         self.restored_ms = self.restored_ms.map(|ms| ms.saturating_add(by_ms));
+        for joined_ms in self.newcomers.values_mut() {
+            *joined_ms = joined_ms.saturating_add(by_ms);
+        }
         for service in self.services.values_mut() {
             service.up_since_ms = service.up_since_ms.saturating_add(by_ms);
             if let Some(period) = &mut service.maintenance {
@@ -142,6 +150,7 @@ impl Outages {
         }
         for id in self.services.keys().cloned().collect::<Vec<_>>() {
             self.correct(health, &id, troubles.get(&*id).copied(), now_ms);
+            self.note_kept_address(health, &id);
         }
         self.services.retain(|id, _| health.primitives.get(id).is_some_and(|it| it.is_service));
     }
@@ -164,6 +173,12 @@ impl Outages {
             service.nodes.clear();
             return;
         }
+
+        // After a split, one copy is stopped while the node that has rejoined keeps serving.
+        let has_brought_it = |node: &String, outage: &Outage| {
+            *node != outage.from_node && self.newcomers.get(node).is_some_and(|ms| *ms <= outage.time.from_ms)
+        };
+        service.outage.take_if(|outage| nodes.iter().any(|node| has_brought_it(node, outage)));
 
         match (nodes.first(), trouble) {
             (Some(_), _) if service.outage.is_some() && service.evidence == Evidence::NoQuorum => {
@@ -197,6 +212,20 @@ impl Outages {
         }
     }
 
+    /// Marks an outage for which the only evidence is a check that fails on all nodes.
+    fn note_kept_address(&mut self, health: &Health, id: &str) {
+        let Some(Service { outage: Some(outage), is_confirmed, .. }) = self.services.get_mut(id) else {
+            return;
+        };
+        *is_confirmed |= health.problems_of(id).any(|it| {
+            it.origin == Origin::Fault
+                && matches!(it.reason, Reason::NotRunning | Reason::Unconfirmed | Reason::Pinned)
+        });
+
+        let is_kept = health.primitives.get(id).is_some_and(|it| it.is_kept);
+        outage.is_address_kept = (outage.is_address_kept || is_kept) && !*is_confirmed;
+    }
+
     fn replay(&mut self, health: &Health, entry: &Entry) {
         let at_ms = entry.at_ms;
         match &entry.event {
@@ -214,6 +243,11 @@ impl Outages {
                     }
                 }
 
+                if matches!(operation.as_str(), "start" | "promote" | "migrate_from")
+                    && self.services.contains_key(id)
+                {
+                    self.newcomers.remove(node);
+                }
                 if operation == "monitor" && failure.is_some() {
                     self.note_failed_monitor(id, at_ms.saturating_sub_unsigned(*took_ms));
                 }
@@ -234,6 +268,9 @@ impl Outages {
                     }
                     _ => {}
                 }
+            }
+            Event::Joined { node } => {
+                self.newcomers.insert(node.clone(), at_ms);
             }
             Event::Lost { node, noticed_after_ms, resources } => {
                 for (id, active) in resources {
@@ -335,10 +372,12 @@ impl Outages {
     }
 
     fn arrive(&mut self, health: &Health, id: &str, node: &str, at_ms: i64) {
-        let Some(service) = self.services.get_mut(id).filter(|_| health.failed_check(id, node).is_none())
-        else {
-            return;
-        };
+        // An address is announced at the end of its start, and serves from then on despite a warning of the network.
+        let is_warning =
+            |it: &Problem| it.level < Level::Down && it.reason == Reason::CheckFailed { since_ms: None };
+        let is_usable = health.failed_check(id, node).is_none_or(is_warning);
+        let Some(service) = self.services.get_mut(id).filter(|_| is_usable) else { return };
+
         // A new keeper cannot tell from one start where else the service runs. A failure or the health will say so.
         if service.nodes.is_empty() && service.outage.is_none() {
             service.up_since_ms = at_ms;
@@ -354,6 +393,7 @@ impl Outages {
     fn begin(&mut self, health: &Health, id: &str, node: &str, at_ms: i64, evidence: Evidence) {
         let Some(service) = self.services.get_mut(id).filter(|it| it.outage.is_none()) else { return };
         service.evidence = evidence;
+        service.is_confirmed = false;
         service.outage = Some(Outage {
             resource: id.into(),
             from_node: node.into(),
@@ -362,6 +402,7 @@ impl Outages {
             is_promotion: is_promotable(health, id),
             is_unobserved: false,
             undetected_ms: 0,
+            is_address_kept: false,
         });
 
         // The services of a guest node end with their virtual machine, without a stop of their own.

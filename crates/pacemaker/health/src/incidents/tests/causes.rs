@@ -1,5 +1,6 @@
 //! Tests of what an incident names as its cause and its end.
 
+use event_log::incident::State;
 use serde_json::{Value, json};
 
 use super::*;

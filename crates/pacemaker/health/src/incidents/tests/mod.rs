@@ -1,6 +1,8 @@
 mod causes;
 mod merging;
+mod observations;
 mod paging;
+mod silences;
 
 use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};

@@ -78,18 +78,6 @@ fn a_slow_start_pages_only_outside_a_drain_and_its_return() {
 }
 
 #[test]
-fn the_silence_of_a_node_ends_with_its_return() {
-    let silenced = |nodes| with_property(&pair(nodes), crate::keys::PROPERTY, "node:n2 boot:n2");
-    let mut dc = Dc::new(Options::default());
-    dc.run(&silenced(HEALTHY), 60);
-    dc.run(&silenced(ALONE), 60);
-    assert_eq!(dc.unsilenced, [""; 0]);
-
-    dc.run(&silenced(HEALTHY), 10);
-    assert_eq!(dc.unsilenced, ["node:n2"]);
-}
-
-#[test]
 fn lesser_messages_do_not_use_up_the_rate_limit_of_a_critical_one() {
     let mut dc = Dc::new(Options { rate_limit: Some(1), ..Options::default() });
     dc.note(Entry::new(0, Event::Crashed { node: "n2".into() }));

@@ -232,6 +232,7 @@ impl<'a> Finder<'a> {
             is_promotion: fault.reason == Reason::NoPrimary,
             is_unobserved: false,
             undetected_ms: 0,
+            is_address_kept: false,
         });
     }
 

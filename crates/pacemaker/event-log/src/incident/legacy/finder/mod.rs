@@ -650,6 +650,7 @@ impl<'a> Finder<'a> {
                 is_promotion: change.is_promotable,
                 is_unobserved: false,
                 undetected_ms: 0,
+                is_address_kept: false,
             });
         }
     }

@@ -1,0 +1,156 @@
+//! What an incident means for the clients, as far as the cluster has observed it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::{Text, text};
+
+use super::brief::with_verb;
+use super::{Bound, Incident, State, Trigger, Wait};
+use crate::health::{Level, Problem, Reason};
+use crate::history::{Outage, downtimes_ms, duration};
+
+/// Downtimes that differ by less than this are given as one.
+const ALIKE_MS: u64 = 500;
+
+impl Incident {
+    pub(super) fn impact(&self, now_ms: i64) -> Text {
+        if let Some(present) = self.present_impact() {
+            return present;
+        }
+        if let Some(duplicate) = self.duplicates.first() {
+            return duplicate.summary();
+        }
+
+        // After a later outage, the first downtime is no longer the news.
+        let is_outdated = !self.problems.is_empty() && self.concurrent_outage.is_some();
+        if let Some(downtime) = self.downtime(now_ms).filter(|_| !is_outdated) {
+            return downtime;
+        }
+
+        match self.problems.first() {
+            Some(problem) => self.risk(problem),
+            None if self.has_unknown_downtime() => {
+                text!("the downtime is unknown", "se desconoce la inactividad")
+            }
+            None if self.concurrent_outage.is_some() => {
+                text!("there was no further downtime", "no hubo más inactividad")
+            }
+            None => text!("no downtime was observed", "no se observó inactividad"),
+        }
+    }
+
+    /// What affects the clients now, or may do so.
+    fn present_impact(&self) -> Option<Text> {
+        if self.waits.contains(&Wait::Quorum) {
+            return Some(text!("services may be down", "los servicios pueden estar caídos"));
+        }
+
+        let ongoing = |is_kept: bool| {
+            let outages = self.outages.iter().filter(|it| it.is_ongoing() && it.is_address_kept == is_kept);
+            Vec::from_iter(outages.map(|it| it.resource.as_str()).collect::<BTreeSet<_>>())
+        };
+        let down = ongoing(false);
+        let is_out_of_sight = |id: &&str| self.places.get(*id).is_some_and(|it| it.may_run_elsewhere);
+        if !down.is_empty() && (self.may_be_split() || down.iter().all(is_out_of_sight)) {
+            let names = Text::list(&down);
+            return Some(text!("{names} may be down", "{names:#} quizá sin servicio"));
+        }
+        if !down.is_empty() {
+            let down = with_verb(&down, "is", "are");
+            return Some(text!("{down} down", "{down:#} sin servicio"));
+        }
+
+        let failing = ongoing(true);
+        if !failing.is_empty() {
+            let names = Text::list(&failing);
+            return Some(text!(
+                "the check of {names} fails on all nodes",
+                "la comprobación de {names:#} falla en todos los nodos"
+            ));
+        }
+
+        if let Some(problem) = self.problems.iter().find(|it| it.level > Level::Degraded) {
+            return Some(problem.summary());
+        }
+        if let Some((id, _)) = self.places.iter().find(|(_, it)| it.is_contested && self.is_open()) {
+            return Some(text!("the address of {id} is in use twice", "la dirección de {id} está duplicada"));
+        }
+        self.problems.iter().find(|it| matches!(it.reason, Reason::Flapping { .. })).map(Problem::summary)
+    }
+
+    /// The impact of a fault despite which the services work.
+    fn risk(&self, problem: &Problem) -> Text {
+        let have_spares = !self.places.is_empty() && self.places.values().all(|it| it.has_spare);
+        match problem.reason {
+            Reason::Unfenceable | Reason::FenceDeviceFailed => {
+                text!("fencing does not work", "el fencing no funciona")
+            }
+            // Nothing shows that these affect a failover.
+            Reason::CheckFailed { since_ms: None }
+            | Reason::LinkDown { .. }
+            | Reason::DiskFull { .. }
+            | Reason::FailureIgnored
+            | Reason::Other => problem.summary(),
+            _ if have_spares => text!("redundancy is reduced", "hay menos redundancia"),
+            _ => text!("failover is at risk", "la conmutación está en riesgo"),
+        }
+    }
+
+    /// A lost node that could not be fenced may still serve clients.
+    pub(super) fn may_be_split(&self) -> bool {
+        self.is_open()
+            && matches!(self.trigger, Trigger::NodeLost { .. })
+            && self.fencing.iter().any(|it| it.fenced_by.is_none() && it.last_failure.is_some())
+    }
+
+    fn has_unknown_downtime(&self) -> bool {
+        self.state == State::Unobserved
+            || self.was_contested
+            || !self.unobserved.is_empty()
+            || self.outages.iter().any(|it| it.is_unobserved)
+            || matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. })
+            || matches!(self.trigger, Trigger::ClusterInterrupted { .. })
+            || self.cause.as_ref().is_some_and(|it| it.reason == Reason::NoQuorum)
+    }
+
+    /// The outages that have been observed, and the time for which a check has failed on all nodes.
+    fn downtime(&self, now_ms: i64) -> Option<Text> {
+        let observed = self.outages.iter().filter(|it| !it.is_unobserved);
+        let (kept, others): (Vec<&Outage>, _) = observed.partition(|it| it.is_address_kept);
+        let down = self.longest_downtime(&downtimes_ms(others, now_ms));
+
+        let failing_ms = downtimes_ms(kept, now_ms);
+        let Some(longest_ms) = failing_ms.values().max() else { return down };
+        let names = Text::list(&Vec::from_iter(failing_ms.keys()));
+        let time = duration(*longest_ms);
+        let failed = text!(
+            "the check of {names} failed on all nodes for {time}",
+            "la comprobación de {names:#} falló en todos los nodos durante {time}"
+        );
+        Some(match down {
+            Some(down) => text!("{down}, and {failed}", "{down:#}, y {failed:#}"),
+            None => failed,
+        })
+    }
+
+    fn longest_downtime(&self, totals_ms: &BTreeMap<&str, u64>) -> Option<Text> {
+        let (worst, longest_ms) = totals_ms.iter().max_by_key(|(_, ms)| **ms)?;
+        let bound = match self.bound(worst) {
+            Bound::Exact if totals_ms.values().any(|ms| longest_ms - ms >= ALIKE_MS) => Bound::AtMost,
+            bound => bound,
+        };
+
+        let names = with_verb(&Vec::from_iter(totals_ms.keys()), "was", "were");
+        let time = bound.qualify(*longest_ms);
+        Some(text!("{names} down for {time}", "{names:#} sin servicio durante {time:#}"))
+    }
+
+    /// The cause, if the sides of a split have reported the incident together.
+    pub(super) fn split(&self) -> Option<Text> {
+        let nodes = self.observer.iter().chain(&self.other_observers).map(String::as_str);
+        let nodes = Vec::from_iter(BTreeSet::from_iter(nodes));
+        let nodes = Text { english: nodes.join(" and "), spanish: nodes.join(" y ") };
+        self.is_split
+            .then(|| text!("the cluster was split between {nodes}", "el clúster se dividió entre {nodes:#}"))
+    }
+}

@@ -1,0 +1,85 @@
+//! Tests that an incident names only the impact that was observed.
+
+use super::*;
+use crate::{Level, Problem, Reason};
+
+/// The first node holds the address. Each node publishes these attributes.
+fn address(attributes: [&[(&str, &str)]; 2]) -> String {
+    let resources = "<primitive id='a' class='ocf' provider='pacemaker' type='Stateful'/>\
+        <primitive id='a-check' class='ocf' provider='relevo' type='healthcheck'/>";
+    let mut document = cib(resources, "", HEALTHY)
+        .replace("provider='pacemaker' type='Stateful'", "provider='heartbeat' type='IPaddr2'");
+
+    for (pairs, id) in attributes.iter().zip(1..) {
+        let pair = |(name, value): &(&str, &str)| {
+            format!("<nvpair id='{name}-{id}' name='{name}' value='{value}'/>")
+        };
+        let pairs: String = pairs.iter().map(pair).collect();
+        let begin = document.find(&format!("<node_state id='{id}'")).unwrap();
+        let end = begin + document[begin..].find("</node_state>").unwrap();
+        let set = format!("<instance_attributes id='status-{id}'>{pairs}</instance_attributes>");
+        document.insert_str(end, &format!("<transient_attributes id='{id}'>{set}</transient_attributes>"));
+    }
+    document
+}
+
+const PASSES: &[(&str, &str)] = &[("a-check", "1000")];
+const FAILS: &[(&str, &str)] = &[("a-check", "0"), ("a-check-reason", "Permission denied")];
+
+fn impact(dc: &Dc) -> String {
+    dc.sent.last().unwrap().row.incident.brief(dc.now.wall_ms).impact.english
+}
+
+#[test]
+fn a_check_that_fails_on_all_nodes_is_not_called_downtime() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&address([PASSES, PASSES]), 5);
+    assert_eq!(dc.run(&address([FAILS, FAILS]), 14), [Critical]);
+    assert_eq!(impact(&dc), "the check of a fails on all nodes");
+    assert!(!dc.last_news().contains("not in service"), "{}", dc.last_news());
+
+    assert_eq!(dc.run(&address([PASSES, PASSES]), 10), [Info]);
+    assert_eq!(impact(&dc), "the check of a failed on all nodes for 14 s");
+}
+
+#[test]
+fn a_check_that_another_node_passes_is_believed() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&address([PASSES, PASSES]), 5);
+    dc.run(&address([FAILS, PASSES]), 10);
+    assert_eq!(impact(&dc), "a is down");
+
+    dc.run(&address([FAILS, FAILS]), 4);
+    dc.run(&address([PASSES, PASSES]), 10);
+    assert_eq!(impact(&dc), "a was down for 14 s");
+}
+
+#[test]
+fn an_address_that_another_host_has_taken_is_in_use_twice() {
+    let contested = [PASSES[0], ("a-check-conflict", "1"), ("a-check-warning", "another host answers")];
+    let mut dc = Dc::new(Options::default());
+    assert_eq!(dc.run(&address([&contested, PASSES]), 15), [Warning]);
+    assert_eq!(impact(&dc), "the address of a is in use twice");
+
+    dc.run(&address([PASSES, PASSES]), 10);
+    assert_eq!(impact(&dc), "the downtime is unknown");
+}
+
+#[test]
+fn a_fault_that_leaves_the_failover_intact_does_not_put_it_at_risk() {
+    let link = Problem::new(Level::Degraded, Reason::LinkDown { link: 1, peer: "n1".into() }).on("n2");
+    let mut dc = Dc::new(Options::default());
+    dc.note(Entry::new(0, Event::Host { node: "n2".into(), faults: vec![link] }));
+    dc.run(&pair(HEALTHY), 10);
+    assert_eq!(impact(&dc), "link 1 from n2 to n1 is down");
+}
+
+#[test]
+fn the_stop_of_a_second_copy_is_no_outage() {
+    let mut outages = Outages::default();
+    outages.update(&health(&pair(ALONE), &[]), &[], 0);
+
+    let events = [Entry::new(0, Event::Joined { node: "n2".into() }), operation("a", "stop", "n1", None)];
+    outages.update(&health(&pair(["", "a:start:0"]), &[]), &events, 1_000);
+    assert_eq!(outages.all().count(), 0);
+}
