@@ -30,12 +30,32 @@ use call::{Call, Parsed, UsageError};
 pub use completion::{configured_nodes, configured_resources};
 pub use definition::Command;
 
-/// The commands of each task, in the order of `relevo help`.
+/// The commands in the order of `relevo help`. Most users need only the first group.
 pub const COMMANDS: &[(&str, &[Command])] = &[
-    ("Set up", &[vip::COMMAND, protect::COMMAND, notify::COMMAND, metrics_token::COMMAND]),
-    ("Watch", &[cluster_status::COMMAND, incidents::COMMAND, events::COMMAND, warnings::COMMAND]),
-    ("Diagnose", &[doctor::COMMAND, what_if::WHY, what_if::WHAT_IF, what_if::FAILOVER_TIME, replay::COMMAND]),
-    ("Maintain", &[maintenance::DRAIN, maintenance::ROLLING, declared::EXPORT, declared::APPLY]),
+    (
+        "Main commands",
+        &[
+            vip::COMMAND,
+            cluster_status::COMMAND,
+            incidents::COMMAND,
+            notify::COMMAND,
+            maintenance::DRAIN,
+            doctor::COMMAND,
+            protect::COMMAND,
+        ],
+    ),
+    (
+        "Investigate",
+        &[
+            what_if::WHY,
+            what_if::WHAT_IF,
+            what_if::FAILOVER_TIME,
+            events::COMMAND,
+            warnings::COMMAND,
+            replay::COMMAND,
+        ],
+    ),
+    ("Automate", &[maintenance::ROLLING, declared::EXPORT, declared::APPLY, metrics_token::COMMAND]),
 ];
 
 /// The exit status of a command, or what is wrong with its command line.

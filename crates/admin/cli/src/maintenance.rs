@@ -33,7 +33,7 @@ const SETTLE: Opt =
 
 pub(crate) const DRAIN: Command = Command {
     name: "drain",
-    about: "Move all services off a node, if they can run elsewhere",
+    about: "Put a node in standby, if its services can run elsewhere",
     forms: &[Form {
         usage: "NODE",
         about: Some(""),

@@ -25,7 +25,7 @@ const DRY_RUN: Opt = Opt::flag("dry-run", "Only print the findings and the comma
 
 pub(crate) const COMMAND: Command = Command {
     name: "protect",
-    about: "Find out how the nodes can be fenced, set that up, and test it",
+    about: "Set up fencing, and test it",
     forms: &[Form {
         usage: "",
         about: Some(""),

@@ -7,7 +7,12 @@ use scheduler::Schedule;
 use simulate::why::{ReasonKind, Roots};
 use status::Remedy;
 
-use crate::{Cause, CheckState, Code, Finding, Node, NodeKind, NodeState, Severity, Snapshot, State, risks};
+use crate::{
+    Cause, CheckState, Code, Finding, Node, NodeState, Severity, Snapshot, State, absences, evidence, risks,
+};
+
+/// The most reports of agents in the explanation of a problem.
+const EVIDENCE_MAX: usize = 4;
 
 /// One finding for each reason why resources cannot run. One of `found` that has the same cause takes over its resources.
 pub(crate) fn stopped(snapshot: &Snapshot, schedule: &Schedule, found: &mut [Finding]) -> Vec<Finding> {
@@ -125,21 +130,6 @@ fn lacks_network(node: &Node) -> bool {
     node.checks.iter().any(|it| it.is_network && it.state == CheckState::Failing)
 }
 
-/// The remedy for too few votes, if a node is missing.
-pub(crate) fn restore_nodes(snapshot: &Snapshot) -> Option<Remedy> {
-    let missing = snapshot
-        .nodes
-        .iter()
-        .filter(|it| it.kind == NodeKind::Member && matches!(it.state, NodeState::Offline | NodeState::Lost));
-    let names = Vec::from_iter(missing.map(|it| it.name.as_str()));
-    let first = names.first()?;
-    let names = Text { english: names.join(" or "), spanish: names.join(" o ") };
-    Some(Remedy::Manual(text!(
-        "bring back {names}, which may still be running: check the network and the power, then pcs cluster start {first}",
-        "recupere {names:#}, que puede seguir en marcha: revise la red y la alimentación, y después pcs cluster start {first}"
-    )))
-}
-
 /// The repair, and for an address that is stuck on the failing node also the command that lets it move.
 fn check_remedy(check: &Problem, snapshot: &Snapshot) -> Remedy {
     let id = check.resource.as_deref().unwrap_or_default();
@@ -192,8 +182,7 @@ pub(crate) fn explain(
     findings: &mut Vec<Finding>,
 ) -> Vec<Problem> {
     let known = findings.len();
-    let mut causes = Vec::new();
-    let mut symptoms = Vec::new();
+    let mut indexes = Vec::new();
     for problem in problems {
         let index = findings.iter().position(|it| explains(it, problem, snapshot)).unwrap_or(findings.len());
         if index == findings.len() {
@@ -205,14 +194,22 @@ pub(crate) fn explain(
         finding.is_repeat = false;
         finding.problems.push(problem.clone());
         finding.resources.extend(problem.resource.clone().filter(|id| !finding.resources.contains(id)));
+        indexes.push(index);
+    }
 
-        let says_more = finding.cause.is_some()
-            && finding.code != Code::Fencing
-            && (index < known || problem.detail.is_none());
+    absences::unify_remedies(snapshot, findings);
+    for finding in findings.iter_mut() {
+        evidence::add(snapshot, finding);
+    }
+
+    let mut causes = Vec::new();
+    let mut symptoms = Vec::new();
+    for (problem, index) in problems.iter().zip(indexes) {
+        let finding = &findings[index];
         let is_symptom = problem.resource.as_ref().is_some_and(|id| finding.dependents.contains(id));
         let list = if is_symptom { &mut symptoms } else { &mut causes };
         list.push(Problem {
-            explanation: says_more.then(|| finding.to_string()),
+            explanation: explanation(problem, finding, index < known),
             remedy: finding.remedy.as_ref().map(Remedy::to_string),
             ..problem.clone()
         });
@@ -229,6 +226,25 @@ pub(crate) fn explain(
         }
     }
     [causes, symptoms].concat()
+}
+
+/// What a finding adds to a problem, in the order of its block. `is_independent` tells that it was not made from a problem.
+fn explanation(problem: &Problem, finding: &Finding, is_independent: bool) -> Option<String> {
+    let mut parts: Vec<String> = finding.evidence.iter().take(EVIDENCE_MAX).map(Text::to_string).collect();
+    let has_evidence = !parts.is_empty();
+
+    match finding.code {
+        // The progress of a fencing changes without a new assessment, so only its failure is recorded.
+        Code::Fencing if problem.reason == Reason::NodeUnclean && has_evidence => {
+            parts.push(problem.to_string())
+        }
+        Code::Fencing => return None,
+        Code::NoQuorum if has_evidence => parts.insert(0, finding.to_string()),
+        _ if finding.further_cause().is_none() => {}
+        _ if has_evidence || is_independent || problem.detail.is_none() => parts.push(finding.to_string()),
+        _ => {}
+    }
+    (!parts.is_empty()).then(|| parts.join("; "))
 }
 
 fn explains(finding: &Finding, problem: &Problem, snapshot: &Snapshot) -> bool {
@@ -376,6 +392,13 @@ fn failover_obstacle(
     simulate::why::obstacle(&trial.schedule, id).filter(|it| !matches!(it.kind, ReasonKind::AllNodes(_)))
 }
 
+pub(crate) fn wait() -> Remedy {
+    Remedy::Manual(text!(
+        "wait; the operation is still within its timeout",
+        "espere; la operación aún no ha agotado su timeout"
+    ))
+}
+
 /// The remedy for a problem that neither the scheduler nor a warning explains.
 fn remedy(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
     let node = problem.node.as_deref().unwrap_or_default();
@@ -391,16 +414,8 @@ fn remedy(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
         (_, Some(id)) if is_fault && problem.detail.is_some() && !node.is_empty() => {
             Remedy::CleanUpResource(id)
         }
-        (_, Some(_)) if is_in_progress(problem, snapshot) => Remedy::Manual(text!(
-            "wait; the operation is still within its timeout",
-            "espere; la operación aún no ha agotado su timeout"
-        )),
+        (_, Some(_)) if is_in_progress(problem, snapshot) => wait(),
         (_, Some(id)) => Remedy::ExplainResource(id),
-        // Only a node that has not joined has a detail.
-        (Reason::NodeOffline, _) if is_fault && problem.detail.is_none() => Remedy::Manual(text!(
-            "check {node} and its network; if it is to stay away: relevo warnings silence node:{node}",
-            "revise {node} y su red; si va a seguir ausente: relevo warnings silence node:{node}"
-        )),
         (Reason::NodeOffline, _) => Remedy::StartNode(node.into()),
         (Reason::NodeUnclean, _) if problem.detail.is_some() => Remedy::FenceNode(node.into()),
         (Reason::NodeUnhealthy, _) => Remedy::ShowHealthAttributes,

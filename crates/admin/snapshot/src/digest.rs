@@ -1,152 +1,267 @@
-//! Groups the findings under their incidents, so that a screen states each problem once.
+//! Arranges the present findings in blocks: one for each service, group or chain of dependents.
+//!
+//! A block says what is wrong, why, and what to do next. It takes nothing from an incident but a reference to it, and the
+//! configuration change that preceded it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use base::iso8601::Zone;
 use base::{Text, text};
-use event_log::history::Outage;
-use event_log::incident::{self, Bound, Incident, Trigger};
-use health::Problem;
+use event_log::incident::{Incident, name_services};
+use health::{Level, Origin, Problem, Reason};
 use status::Remedy;
 
-use crate::{Cause, Code, Finding, Severity, Snapshot};
+use crate::{Cause, Code, Failure, Finding, Severity, Snapshot, causes, evidence};
 
-/// An incident with its findings, or a finding that belongs to none.
+/// One block of a screen.
 #[derive(Debug)]
 pub struct Topic<'a> {
     pub severity: Severity,
-    /// The impact.
+    /// What is wrong.
     pub title: Text,
-    pub cause: Option<Cause>,
-    /// The findings of an incident that its cause does not state.
-    pub details: Vec<Finding>,
-    /// The most urgent finding that has a remedy.
-    pub lead: Option<&'a Finding>,
+    /// Why, beginning with what agents and checks have reported.
+    pub causes: Vec<Cause>,
+    /// The latest of the failed operations among the causes, with the id of its resource.
+    pub failure: Option<(&'a str, &'a Failure)>,
+    /// `None` if there is nothing to do.
     pub remedy: Option<Remedy>,
+    /// The finding whose remedy that is.
+    pub lead: Option<&'a Finding>,
+    /// The most severe of the open incidents that record its problems.
     pub incident: Option<&'a Incident>,
+    /// It states a fact of the configuration that needs no action.
+    pub is_remark: bool,
 }
 
 impl Topic<'_> {
+    fn new(severity: Severity, title: Text) -> Self {
+        Topic {
+            severity,
+            title,
+            causes: Vec::new(),
+            failure: None,
+            remedy: None,
+            lead: None,
+            incident: None,
+            is_remark: false,
+        }
+    }
+
     /// Whether it is only a risk, which does not lower the health.
     pub fn is_warning(&self) -> bool {
-        self.severity == Severity::Notice && self.incident.is_none()
+        self.severity == Severity::Notice
     }
+}
+
+/// Findings that have one of these in common are one block.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Tie<'a> {
+    /// Resources that groups, colocations or orderings connect.
+    Family(usize),
+    AbsentNode(&'a str),
+    Quorum,
 }
 
 impl Snapshot {
-    /// The current incidents and all distinct findings, the most severe first.
-    pub fn digest(&self, now_ms: i64, zone: Zone) -> Vec<Topic<'_>> {
-        let mut rest: Vec<&Finding> = self.distinct_findings().collect();
-        let shortened = |it: &Finding| Finding { summary: impact(it), ..it.clone() };
-        let mut topics = Vec::new();
-
-        for incident in &self.incidents {
-            let own: Vec<&Finding> =
-                rest.extract_if(.., |it| incident.is_open() && it.is_part_of(incident)).collect();
-            let brief = incident.brief(now_ms);
-            let severity = match incident.severity() {
-                _ if !incident.is_open() => Severity::Notice,
-                incident::Severity::Critical => Severity::Down,
-                _ => Severity::Degraded,
-            };
-            let lead = own.iter().copied().find(|it| it.remedy.is_some());
-            let title = failover(incident, now_ms, zone)
-                .filter(|_| severity != Severity::Down)
-                .unwrap_or(brief.impact);
-            let mut details: Vec<Finding> =
-                own.iter().copied().filter(|it| !is_cause(it, incident)).map(shortened).collect();
-            details.retain(|it| it.summary != title || it.cause.is_some());
-            // Without quorum, every missing node waits for fencing.
-            details.retain(|it| it.code != Code::Fencing || self.has_quorum);
-
-            topics.push(Topic {
-                severity: own.iter().map(|it| it.severity).fold(severity, Severity::max),
-                title,
-                cause: Some(Cause::Reported(brief.cause)),
-                details,
-                lead,
-                remedy: lead
-                    .and_then(|it| it.remedy.clone())
-                    .or(brief.next.map(|it| Remedy::Manual(it.into()))),
-                incident: Some(incident),
-            });
+    /// The blocks of the status and the overview, the most severe first.
+    pub fn digest(&self) -> Vec<Topic<'_>> {
+        let mut groups: Vec<(BTreeSet<Tie<'_>>, Vec<&Finding>)> = Vec::new();
+        for finding in self.distinct_findings() {
+            let mut ties = self.ties(finding);
+            let mut members = Vec::new();
+            let related: Vec<_> = groups.extract_if(.., |(other, _)| !other.is_disjoint(&ties)).collect();
+            for (other_ties, other_members) in related {
+                ties.extend(other_ties);
+                members.extend(other_members);
+            }
+            members.push(finding);
+            groups.push((ties, members));
         }
 
-        topics.extend(rest.into_iter().map(|finding| Topic {
-            severity: finding.severity,
-            title: impact(finding),
-            cause: finding.cause.clone(),
-            details: Vec::new(),
-            lead: Some(finding),
-            remedy: finding.remedy.clone(),
-            incident: None,
-        }));
-        topics.sort_by_key(|it| Reverse(it.severity));
+        let mut topics: Vec<_> = groups.into_iter().filter_map(|(_, members)| self.topic(members)).collect();
+        topics.extend(self.barred_resources());
+        topics.sort_by_key(|it| (Reverse(it.severity), it.is_remark));
         topics
     }
-}
 
-/// The summary of a finding, with only the first few names of the stopped resources.
-fn impact(finding: &Finding) -> Text {
-    let dependents = &finding.dependents;
-    let mut summary = finding.summary.clone();
-    if finding.code == Code::Stopped {
-        let names =
-            Text::list(&Vec::from_iter(finding.resources.iter().filter(|it| !dependents.contains(it))));
-        summary = text!("{names} cannot run", "no es posible ejecutar {names:#}");
+    /// The incidents to which no block refers. Those that have ended are of interest only while nothing else is wrong.
+    pub fn other_incidents(&self) -> impl Iterator<Item = &Incident> {
+        let is_quiet = self.findings.iter().all(|it| it.problems.is_empty());
+        self.incidents.iter().filter(move |incident| {
+            if incident.is_open() {
+                !self.findings.iter().any(|it| it.is_part_of(incident))
+            } else {
+                is_quiet
+            }
+        })
     }
 
-    if dependents.is_empty() {
-        return summary;
+    /// The problems that would lower the health if they were not silenced.
+    pub fn silenced_problems(&self) -> impl Iterator<Item = &Finding> {
+        self.silenced_findings.iter().filter(|it| !it.problems.is_empty())
     }
-    let names = Text::list(dependents);
-    text!("{summary}; stopped as a result: {names}", "{summary:#}; detenidos como consecuencia: {names:#}")
-}
 
-fn is_cause(finding: &Finding, incident: &Incident) -> bool {
-    finding.problems.first().is_some_and(|problem| match (&incident.cause, &incident.trigger) {
-        (Some(cause), _) => cause.is_like(&Problem { level: cause.level, ..problem.clone() }),
-        (None, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. }) => {
-            finding.code == Code::NoQuorum
+    fn ties<'a>(&self, finding: &'a Finding) -> BTreeSet<Tie<'a>> {
+        let mut ties = BTreeSet::new();
+        if finding.severity == Severity::Notice {
+            return ties;
         }
-        (None, Trigger::NodeLost { nodes, .. }) => {
-            problem.reason == health::Reason::NodeOffline && nodes.contains(&finding.subject)
+
+        // An absent node or a standby costs every service its redundancy, which does not relate their own faults.
+        for problem in finding.problems.iter().filter(|it| it.origin != Origin::Expected) {
+            let family = problem.resource.as_ref().and_then(|id| self.health.relations.family(id));
+            ties.extend(family.map(Tie::Family));
         }
-        _ => false,
-    })
-}
-
-/// The impact of an incident whose services have all moved once, between the same two nodes.
-fn failover(incident: &Incident, now_ms: i64, zone: Zone) -> Option<Text> {
-    let last = incident.outages.iter().max_by_key(|it| it.downtime_ms(now_ms))?;
-    let from = &last.from_node;
-    let to = last.to_node.as_ref().filter(|to| *to != from && !from.is_empty())?;
-    let ids: BTreeSet<&str> = incident.outages.iter().map(|it| it.resource.as_str()).collect();
-    let differs = |it: &Outage| {
-        it.from_node != *from || it.to_node != last.to_node || it.is_unobserved || it.is_ongoing()
-    };
-    if ids.len() < incident.outages.len() || incident.outages.iter().any(differs) {
-        return None;
+        if let Some(Remedy::StartNode(node) | Remedy::RestoreNode(node)) = &finding.remedy {
+            ties.insert(Tie::AbsentNode(node));
+        }
+        if self.lacks_quorum() && matches!(finding.code, Code::NoQuorum | Code::Fencing) {
+            ties.insert(Tie::Quorum);
+        }
+        ties
     }
 
-    // The service has moved or failed again since.
-    let has_left = incident.places.get(&last.resource).is_some_and(|it| !it.nodes.contains(to));
-    if has_left || incident.concurrent_outage.is_some() {
-        return None;
+    fn topic<'a>(&'a self, mut findings: Vec<&'a Finding>) -> Option<Topic<'a>> {
+        // An alert takes its step from the most urgent problem too.
+        let urgency = |own: &Problem| self.health.problems.iter().position(|it| it.is_like(own));
+        findings.sort_by_cached_key(|finding| {
+            let rank = finding.problems.iter().filter_map(urgency).min();
+            (finding.code != Code::NoQuorum, rank.unwrap_or(usize::MAX))
+        });
+
+        let first = *findings.first()?;
+        if first.code == Code::Protection && self.is_fencing_off && self.has_only_virtual_ips {
+            let title = text!(
+                "No fencing: a network split can put an address on several nodes",
+                "Sin fencing: una partición de la red puede dejar una dirección en varios nodos"
+            );
+            return Some(Topic { is_remark: true, ..Topic::new(Severity::Notice, title) });
+        }
+
+        let outage = self.outage(&findings);
+        let lead = findings.iter().copied().find(|it| it.remedy.is_some() || it.last_resort.is_some());
+        let failures = findings.iter().filter_map(|it| it.latest_failure.as_ref());
+        let incidents =
+            self.incidents.iter().filter(|incident| findings.iter().any(|it| it.is_part_of(incident)));
+        Some(Topic {
+            severity: findings.iter().map(|it| it.severity).max()?,
+            causes: self.causes(&findings, outage.is_some()),
+            title: outage.unwrap_or_else(|| self.with_dependents(first)),
+            failure: failures.max_by_key(|(_, it)| it.at_s).map(|(id, failure)| (id.as_str(), failure)),
+            remedy: lead.and_then(|it| it.remedy.clone()).filter(|it| *it != causes::wait()),
+            lead: lead.or(Some(first)),
+            incident: incidents.max_by_key(|it| (it.severity(), it.began_ms)),
+            is_remark: false,
+        })
     }
 
-    let (verb, bound) = match incident.bound(&last.resource) {
-        bound if ids.len() == 1 => ("was", bound),
-        Bound::Exact => ("were", Bound::AtMost),
-        bound => ("were", bound),
-    };
-    let downtime = bound.qualify(last.downtime_ms(now_ms));
-    let names = Text::list(&Vec::from_iter(ids));
-    let (hour, minute, second) = zone.time(last.time.to_ms / 1_000).clock();
-    let time = format!("{hour:02}:{minute:02}:{second:02}");
-    Some(text!(
-        "{names} moved from {from} to {to} at {time}, and {verb} down for {downtime}",
-        "{names:#}: traslado de {from} a {to} a las {time}, sin servicio durante {downtime:#}"
-    ))
+    /// The title of a block whose most urgent finding is that services do not work.
+    fn outage(&self, findings: &[&Finding]) -> Option<Text> {
+        let is_outage = |it: &&Problem| {
+            it.level == Level::Down
+                && it.origin == Origin::Fault
+                && (it.reason == Reason::NotRunning || it.is_failed_check())
+        };
+        let first = findings.first().filter(|it| matches!(it.code, Code::Down | Code::Stopped))?;
+        first.problems.first().filter(is_outage)?;
+
+        let problems = || findings.iter().flat_map(|it| &it.problems);
+        let ids: BTreeSet<&str> =
+            problems().filter(is_outage).filter_map(|it| it.resource.as_deref()).collect();
+        let names = self.name_services(ids.iter().copied());
+
+        let is_out_of_sight =
+            |id: &&str| self.health.primitives.get(*id).is_some_and(|it| it.place.may_run_elsewhere);
+        if ids.iter().all(is_out_of_sight) {
+            return Some(text!("{names} may be down", "{names:#} quizá sin servicio"));
+        }
+
+        let verb = if ids.len() == 1 { "is" } else { "are" };
+        Some(text!("{names} {verb} down", "{names:#} sin servicio"))
+    }
+
+    /// Unless the block has an outage as its title, it has the summary of the first finding.
+    fn causes(&self, findings: &[&Finding], is_outage: bool) -> Vec<Cause> {
+        let evidence = findings.iter().flat_map(|it| &it.evidence);
+        let mut causes: Vec<Cause> = evidence.cloned().map(Cause::Reported).collect();
+
+        for (index, finding) in findings.iter().enumerate() {
+            let cause = finding.further_cause().cloned();
+            let only_stopped = finding.problems.iter().all(|it| it.reason == Reason::NotRunning);
+            let is_recovering = finding.problems.iter().all(|it| it.origin == Origin::Transition);
+            match cause {
+                _ if index == 0 && !is_outage => causes.extend(cause),
+                // Without quorum, every missing node waits for fencing.
+                _ if finding.code == Code::Fencing && self.lacks_quorum() => {}
+                _ if only_stopped && is_recovering => {}
+                Some(cause) => causes.push(Cause::Of(self.summary(finding), Box::new(cause))),
+                None if only_stopped || !finding.evidence.is_empty() => {}
+                None => causes.push(Cause::Reported(self.summary(finding))),
+            }
+        }
+
+        let mut distinct = Vec::new();
+        for cause in causes {
+            if !distinct.contains(&cause) {
+                distinct.push(cause);
+            }
+        }
+        distinct
+    }
+
+    /// A resource that has recovered elsewhere is healthy, but does not return to the node of its failure until a cleanup.
+    fn barred_resources(&self) -> Vec<Topic<'_>> {
+        let mut topics = Vec::new();
+        for (resource, _) in self.primitives() {
+            let id = resource.id.as_str();
+            let failures = evidence::barring_failures(self, resource);
+            let Some(latest) = failures.iter().copied().max_by_key(|it| it.at_s) else { continue };
+
+            let has_evidence = |it: &Finding| it.evidence.contains(&evidence::describe(id, latest));
+            let has_cleanup = |it: &Finding| it.remedy == Some(Remedy::CleanUpResource(id.into()));
+            let mut known = self.distinct_findings().chain(&self.silenced_findings);
+            if known.any(|it| has_evidence(it) || has_cleanup(it)) {
+                continue;
+            }
+
+            let nodes: BTreeSet<&str> = failures.iter().map(|it| it.node.as_str()).collect();
+            let names = Text::list(&Vec::from_iter(&nodes));
+            let title = text!("{id} cannot run on {names}", "No es posible ejecutar {id} en {names:#}");
+            topics.push(Topic {
+                causes: failures.iter().map(|it| Cause::Reported(evidence::describe(id, it))).collect(),
+                failure: Some((id, latest)),
+                remedy: Some(evidence::repair(id, nodes)),
+                ..Topic::new(Severity::Notice, title)
+            });
+        }
+        topics
+    }
+
+    /// The summary of a finding, with only the first few names of the stopped resources.
+    fn summary(&self, finding: &Finding) -> Text {
+        if finding.code != Code::Stopped {
+            return finding.summary.clone();
+        }
+
+        let own = finding.resources.iter().filter(|it| !finding.dependents.contains(it));
+        let names = self.name_services(own.map(String::as_str));
+        text!("{names} cannot run", "no es posible ejecutar {names:#}")
+    }
+
+    fn with_dependents(&self, finding: &Finding) -> Text {
+        let summary = self.summary(finding);
+        if finding.dependents.is_empty() {
+            return summary;
+        }
+
+        let names = self.name_services(finding.dependents.iter().map(String::as_str));
+        text!(
+            "{summary}; stopped as a result: {names}",
+            "{summary:#}; detenidos como consecuencia: {names:#}"
+        )
+    }
+
+    fn name_services<'a>(&'a self, ids: impl Iterator<Item = &'a str>) -> Text {
+        name_services(ids, |id| self.health.primitives.get(id).map(|it| &it.place))
+    }
 }

@@ -10,6 +10,8 @@ use serde::{Serialize, Serializer};
 use simulate::why::ReasonKind;
 use status::Remedy;
 
+use crate::Failure;
+
 /// Later variants are more urgent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -28,6 +30,8 @@ pub enum Cause {
     Scheduler(ReasonKind),
     /// What an agent, a check or a daemon has said.
     Reported(Text),
+    /// A further finding of a block: its summary and its cause.
+    Of(Text, Box<Cause>),
 }
 
 /// `Display` gives the summary and the cause in English.
@@ -39,6 +43,10 @@ pub struct Finding {
     pub severity: Severity,
     pub summary: Text,
     pub cause: Option<Cause>,
+    /// What agents have reported, the latest first, and what has happened to missing nodes.
+    pub evidence: Vec<Text>,
+    /// The latest of those reports, with the id of its resource.
+    pub latest_failure: Option<(String, Failure)>,
     pub remedy: Option<Remedy>,
     /// A dangerous step, for the case that the remedy does not help.
     pub last_resort: Option<Remedy>,
@@ -67,6 +75,8 @@ impl Finding {
             severity: Severity::Notice,
             summary,
             cause: None,
+            evidence: Vec::new(),
+            latest_failure: None,
             remedy: remedy.into(),
             last_resort: None,
             resources: Vec::new(),
@@ -98,6 +108,19 @@ impl Finding {
         Some(reason)
     }
 
+    /// The cause, unless it only repeats a failure that is among the evidence.
+    pub(crate) fn further_cause(&self) -> Option<&Cause> {
+        let is_failure = |cause: &Cause| match cause {
+            Cause::Scheduler(reason) => matches!(reason, ReasonKind::Failure { .. }),
+            Cause::Reported(text) => {
+                let failures = self.problems.iter().filter(|it| it.node.is_some()).flat_map(|it| &it.detail);
+                failures.map(|it| event_log::one_line(it)).any(|it| it == text.english)
+            }
+            Cause::Of(..) => false,
+        };
+        self.cause.as_ref().filter(|it| self.latest_failure.is_none() || !is_failure(it))
+    }
+
     /// Whether an open incident reports the same fault.
     pub fn is_part_of(&self, incident: &Incident) -> bool {
         self.problems.iter().any(|own| incident.problems.iter().any(|it| it.is_like(own)))
@@ -123,6 +146,7 @@ impl fmt::Display for Cause {
         match self {
             Cause::Scheduler(reason) => reason.fmt(f),
             Cause::Reported(text) => text.fmt(f),
+            Cause::Of(summary, cause) => write!(f, "{summary}: {cause}"),
         }
     }
 }

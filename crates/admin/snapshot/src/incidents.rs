@@ -93,7 +93,11 @@ fn unpublished_table() -> io::Result<Table> {
         mask.apply_to(entry);
     }
     let entries = event_log::in_order(entries);
-    let table = Table { rows: legacy::convert(&entries, true), attempts: legacy::attempts(&entries) };
+    let table = Table {
+        rows: legacy::convert(&entries, true),
+        attempts: legacy::attempts(&entries),
+        ..Table::default()
+    };
     Ok(table.current(now_ms()))
 }
 
@@ -137,7 +141,6 @@ pub fn status_lines(snapshot: &Snapshot) -> Vec<String> {
             lines.extend(last.iter().map(|line| format!("  > {}", one_line(line))));
         }
         let brief = incident.brief(now_ms);
-        lines.push(one_line(&format!("  Now: {}", brief.place)));
         lines.extend(brief.next.map(|step| format!("  Next: {}", one_line(&step))));
         lines.push(format!("  Details: relevo incidents {}", incident.id));
     }

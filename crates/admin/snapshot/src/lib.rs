@@ -3,11 +3,13 @@
 //! [`Snapshot::new`] takes a CIB and the facts that are not in it ([`Outside`]), and asks the scheduler why resources are
 //! stopped. Whatever needs the administrator is in one list of [`Finding`]s.
 
+mod absences;
 mod causes;
 mod checks;
 mod constraints;
 mod digest;
 mod events;
+mod evidence;
 mod finding;
 pub mod hazards;
 pub mod history;
@@ -22,9 +24,10 @@ mod risks;
 pub mod secrets;
 mod warnings;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+pub use absences::Absence;
 use base::iso8601::Zone;
 pub use checks::{Check, CheckState};
 use cib_model::nvset::{self, NvSet, SetKind};
@@ -43,8 +46,8 @@ pub use resources::{Collection, Failure, Operation, Place, Resource, State};
 pub use ring_settings::{DeviceTimeouts, RingSettings};
 use scheduler::{ClusterState, Schedule, Settings, schedule};
 use serde::{Serialize, Serializer};
-use status::Protection;
 use status::protection::Verdict;
+use status::{Protection, Remedy};
 pub use warnings::{configuration_errors, risky_devices};
 use xml::{Document, Element};
 
@@ -71,6 +74,9 @@ pub struct Snapshot {
     /// This and the next field are the effective values. `properties` has the text as written, which may be `no` or `0`.
     #[serde(skip)]
     pub is_fencing_off: bool,
+    /// Whether there are services, and all of them are addresses or belong to a virtual IP.
+    #[serde(skip)]
+    pub has_only_virtual_ips: bool,
     /// Whether `symmetric-cluster` is false, so that resources run only where a constraint allows it.
     #[serde(skip)]
     pub is_opt_in: bool,
@@ -92,6 +98,9 @@ pub struct Snapshot {
     /// The latest attempt to notify each target, with its Unix time in ms.
     #[serde(skip)]
     pub last_attempts: BTreeMap<String, (i64, Attempt)>,
+    /// The ids of the targets whose rate limit is holding a message back.
+    #[serde(skip)]
+    pub rate_limited_targets: BTreeSet<String>,
     /// Their channels have secrets.
     #[serde(skip)]
     pub notification_targets: Vec<Target>,
@@ -276,7 +285,10 @@ impl Snapshot {
         facts.fencing_gap = status::protection::fencing_gap(cluster);
 
         self.health = Health::with_trials(schedule, &facts, &trials);
+        self.has_only_virtual_ips = has_only_virtual_ips(&cluster.config.cib, &self.health);
+        absences::record(self, &facts, outside.zone);
         causes::doubt_outages(self);
+        resources::give_start_failures(&mut self.resources, &facts);
         resources::give_reasons(&mut self.resources, schedule);
         resources::give_health(&mut self.resources, &self.health);
         self.find(cluster, schedule, &trials, outside);
@@ -312,6 +324,7 @@ impl Snapshot {
             votes: outside.votes,
             is_maintenance: cluster.config.options.maintenance_mode,
             is_fencing_off: !cluster.config.options.fencing_enabled,
+            has_only_virtual_ips: false,
             is_opt_in: !cluster.config.options.symmetric,
             health: Health::default(),
             nodes: nodes::all(cluster, &outside.hosts),
@@ -321,6 +334,7 @@ impl Snapshot {
             events: events::all(cluster, &fencing, &outside.log_entries),
             are_incidents_unknown: outside.published.is_hidden,
             last_attempts: outside.published.table.attempts.clone(),
+            rate_limited_targets: outside.published.table.rate_limited.clone(),
             incidents: outside.published.current(outside.now_s.saturating_mul(1_000)),
             notification_targets: Target::all(cib),
             protection: status::protection::observed(cluster, &fencing),
@@ -387,9 +401,10 @@ impl Snapshot {
     /// The findings without those that repeat the cause or the remedy of a more urgent one.
     pub fn distinct_findings(&self) -> impl Iterator<Item = &Finding> {
         let is_cured = |notice: &Finding| {
+            let Some(command) = notice.remedy.as_ref().map(Remedy::command) else { return false };
+            let urgent = self.findings.iter().filter(|it| it.severity > Severity::Notice);
             notice.severity == Severity::Notice
-                && notice.remedy.is_some()
-                && self.findings.iter().any(|it| it.severity > Severity::Notice && it.remedy == notice.remedy)
+                && urgent.flat_map(|it| &it.remedy).any(|it| it.command() == command)
         };
         self.findings.iter().filter(move |it| !it.is_repeat && !is_cured(it))
     }
@@ -444,6 +459,12 @@ impl Snapshot {
         resources::primitives(&self.resources, &mut around, &mut found);
         found
     }
+}
+
+fn has_only_virtual_ips(cib: &Document, health: &Health) -> bool {
+    let is_address = |id: &str| health.primitives.get(id).is_some_and(|it| it.place.address.is_some());
+    health.primitives.keys().any(|id| is_address(id))
+        && hazards::beside_virtual_ips(cib).iter().all(|it| is_address(it.id()))
 }
 
 fn mask(pairs: &mut [(String, String)]) {

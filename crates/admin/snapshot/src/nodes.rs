@@ -4,7 +4,7 @@ use cib_model::nvset::SetKind;
 use scheduler::{ClusterState, NodeIdx};
 use serde::Serialize;
 
-use crate::{Check, Host, checks, pairs};
+use crate::{Absence, Check, Host, checks, pairs};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -61,6 +61,9 @@ pub struct Node {
     /// The bundle of which this guest node is a replica.
     pub bundle: Option<String>,
     pub state: NodeState,
+    /// Why it is missing, if that was not requested.
+    #[serde(skip)]
+    pub absence: Option<Absence>,
     /// Whether standby is set, even if the node is offline.
     pub is_standby: bool,
     pub is_maintenance: bool,
@@ -123,6 +126,7 @@ pub(crate) fn all(cluster: &ClusterState, hosts: &[Host]) -> Vec<Node> {
                 _ => NodeKind::Member,
             },
             state: state(cluster, node, is_seen && host.is_some_and(|host| host.links.is_empty())),
+            absence: None,
             is_standby: cluster.node_state(node).standby,
             is_maintenance: cluster.node_state(node).maintenance,
             addresses: host.map(|host| host.addresses.clone()).unwrap_or_default(),

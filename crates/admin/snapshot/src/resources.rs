@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use base::Task;
+use base::{Score, Task};
 use cib_model::nvset::SetKind;
 use cib_model::secrets::Secrets;
-use health::{Health, Level};
+use health::{Facts, Health, Level};
 use scheduler::{ClusterState, ResourceIdx, Role, Schedule};
 use serde::{Serialize, Serializer};
 use simulate::why::Reason;
@@ -78,6 +78,12 @@ pub struct Failure {
     pub until_s: Option<i64>,
     /// The last errors that the agent wrote, if the event log has them.
     pub stderr: Vec<String>,
+    /// The resource has reached its `migration-threshold` on that node, as it does after a failed start.
+    #[serde(skip)]
+    pub bars_node: bool,
+    /// For a failed demotion, why the start before it has failed. The CIB keeps only the last failure.
+    #[serde(skip)]
+    pub start_failure: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -329,7 +335,12 @@ fn failures(cluster: &ClusterState, own: &[ResourceIdx]) -> Vec<Failure> {
         let said = record.exit_reason().map(str::to_string);
         let code = record.exit().map_or(1, |exit| exit.0);
         let at_s = record.changed_s().filter(|at| *at > 0);
+        let threshold = cluster.resource(failed.resource).migration_threshold;
+        let count = cluster.fail_count(failed.resource, failed.node).effective;
+        let is_ignored = cluster.resource_state(failed.resource).failure_ignored;
         Failure {
+            bars_node: threshold > Score::ZERO && count >= threshold && !is_ignored,
+            start_failure: None,
             operation: record.task().map(String::from).unwrap_or_default(),
             node: cluster.node_name(failed.node).to_string(),
             text: said.unwrap_or_else(|| base::ExitCode(code).text().to_string()),
@@ -374,6 +385,15 @@ pub(crate) fn give_health(all: &mut [Resource], health: &Health) {
             one.reason = None;
         }
         give_health(&mut one.members, health);
+    }
+}
+
+pub(crate) fn give_start_failures(all: &mut [Resource], facts: &Facts) {
+    for one in all {
+        for failure in one.failures.iter_mut().filter(|it| it.operation == Task::Demote.as_str()) {
+            failure.start_failure = facts.failed_start(&one.id, &failure.node).cloned();
+        }
+        give_start_failures(&mut one.members, facts);
     }
 }
 

@@ -12,7 +12,7 @@ use status::Remedy;
 use xml::{Document, Element};
 
 use crate::{
-    Cause, Code, Collection, Finding, NodeKind, NodeState, Operation, Resource, Snapshot, State, causes,
+    Cause, Code, Collection, Finding, NodeKind, NodeState, Operation, Resource, Snapshot, State, absences,
     missing_agents,
 };
 
@@ -47,7 +47,7 @@ fn quorum(snapshot: &Snapshot) -> Option<Finding> {
         "If one more node fails, the cluster loses quorum and stops its resources",
         "Si falla un nodo más, el clúster perderá el quórum y detendrá sus recursos"
     );
-    let remedy = causes::restore_nodes(snapshot).unwrap_or(Remedy::ShowQuorum);
+    let remedy = absences::restore_votes(snapshot).unwrap_or(Remedy::ShowQuorum);
     is_tight.then(|| Finding::notice(Code::LastVote, "", summary, remedy))
 }
 

@@ -17,7 +17,7 @@ use xml::Document;
 
 use crate::{
     Cause, Code, Collection, Finding, Kind, Outside, Resource, RingSettings, Severity, Snapshot, State,
-    causes, hazards,
+    absences, hazards,
 };
 
 /// The most findings about displaced resources. One offline node may displace hundreds.
@@ -42,7 +42,7 @@ pub(crate) fn quorum(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
             "This partition has no quorum: resources that require quorum cannot run",
             "Esta partición no tiene quórum: los recursos que lo requieren están detenidos"
         );
-        let remedy = causes::restore_nodes(snapshot).unwrap_or(Remedy::FindMissingNodes);
+        let remedy = absences::restore_votes(snapshot).unwrap_or(Remedy::FindMissingNodes);
         found.push(Finding::serious(Code::NoQuorum, "", summary, remedy));
     }
 
@@ -276,6 +276,13 @@ pub(crate) fn local(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
                 summary,
                 Remedy::TestNotification(id.clone()),
             ));
+        }
+        if snapshot.rate_limited_targets.contains(id) {
+            let summary = text!(
+                "The rate limit of {id} is holding back a message, so its last one may be out of date",
+                "El límite de frecuencia de {id} retiene un mensaje, así que el último puede estar desfasado"
+            );
+            found.push(Finding::notice(Code::Notification, "", summary, None));
         }
     }
     found

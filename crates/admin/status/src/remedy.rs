@@ -18,6 +18,11 @@ pub enum Remedy {
         value: &'static str,
     },
     CleanUpResource(String),
+    /// The cleanup of a resource whose agent has failed on these nodes.
+    RepairResource {
+        resource: String,
+        nodes: Vec<String>,
+    },
     /// Removes the constraints that a move or ban of the resource has left.
     ClearResource(String),
     MoveResource {
@@ -50,6 +55,8 @@ pub enum Remedy {
     ShowMembers,
     UnblockQuorum,
     StartNode(String),
+    /// For a node that has stopped answering and has not been fenced.
+    RestoreNode(String),
     EndStandby(String),
     EndMaintenance(String),
     /// pcs changes only permanent node attributes.
@@ -136,7 +143,9 @@ impl Remedy {
             Self::EnableResource(id) => format!("pcs resource enable {id}"),
             Self::ManageResource(id) => format!("pcs resource manage {id}"),
             Self::SetMeta { resource, name, value } => format!("pcs resource meta {resource} {name}={value}"),
-            Self::CleanUpResource(id) => format!("pcs resource cleanup {id}"),
+            Self::CleanUpResource(id) | Self::RepairResource { resource: id, .. } => {
+                format!("pcs resource cleanup {id}")
+            }
             Self::ClearResource(id) => format!("pcs resource clear {id}"),
             Self::MoveResource { resource, node } => format!("pcs resource move {resource} {node}"),
             Self::ExplainResource(id) => format!("relevo why {id}"),
@@ -159,7 +168,7 @@ impl Remedy {
             }
             Self::ShowMembers => "pcs status --full".into(),
             Self::UnblockQuorum => "pcs quorum unblock".into(),
-            Self::StartNode(node) => format!("pcs cluster start {node}"),
+            Self::StartNode(node) | Self::RestoreNode(node) => format!("pcs cluster start {node}"),
             Self::EndStandby(node) => format!("pcs node unstandby {node}"),
             Self::EndMaintenance(node) => format!("pcs node unmaintenance {node}"),
             Self::DeleteTransientAttribute { node, name } => {
@@ -236,6 +245,13 @@ impl Remedy {
                 "o, si es intencionado: relevo warnings silence boot"
             ),
             Self::CleanUpResource(_) => text!("after fixing the cause", "tras corregir la causa"),
+            Self::RepairResource { nodes, .. } => {
+                let nodes = Text::list(nodes);
+                text!("after fixing the cause on {nodes}", "tras corregir la causa en {nodes:#}")
+            }
+            Self::RestoreNode(_) => {
+                text!("first check its power and its network", "antes revise su alimentación y su red")
+            }
             Self::ListWatchdogs => text!(
                 "on that node; load the watchdog's driver if none is listed",
                 "en ese nodo; si no aparece ninguno, cargue el controlador del watchdog"
@@ -308,6 +324,7 @@ impl Remedy {
             | Self::ManageResource(id)
             | Self::SetMeta { resource: id, .. }
             | Self::CleanUpResource(id)
+            | Self::RepairResource { resource: id, .. }
             | Self::ClearResource(id)
             | Self::MoveResource { resource: id, .. }
             | Self::ExplainResource(id)

@@ -40,7 +40,7 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
     Some(match next {
         R::EnableResource(id) | R::EnableFenceDevice(id) => on("enable", id),
         R::ManageResource(id) => on("manage", id),
-        R::CleanUpResource(id) => act_named(
+        R::CleanUpResource(id) | R::RepairResource { resource: id, .. } => act_named(
             viewer,
             view,
             "cleanup",
@@ -72,6 +72,10 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
             go(View::Nodes, l.say("View nodes", "Ver los nodos"))
         }
         R::StartNode(node) => on("node-start", node),
+        R::RestoreNode(node) => html! {
+            small { (say!(l, "Check the power and the network of {node}.", "Revise la alimentación y la red de {node}.")) }
+            (on("node-start", node))
+        },
         R::EndStandby(node) => on("unstandby", node),
         R::EndMaintenance(node) => on("unmaintenance", node),
         R::SetProperty { name, value } => property(name, &value.to_string()),

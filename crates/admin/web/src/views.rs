@@ -60,7 +60,7 @@ pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Mark
         (View::Constraints(filter), Running(running)) => constraints::list(running, filter, view, viewer),
         (View::Constraint(id), Running(running)) => constraints::one(running, id, view, viewer),
         (View::Incidents(filter), Running(_)) => incidents::list(filter, view, viewer),
-        (View::Incident(id), Running(_)) => incidents::one(id, view, viewer),
+        (View::Incident(id), Running(running)) => incidents::one(&running.snapshot, id, view, viewer),
         (View::Notifications, Running(running)) => notifications::render(&running.snapshot, view, viewer),
         (View::Fencing, Running(running)) => fencing::render(&running.snapshot, view, viewer),
         (View::Events(filter), Running(running)) => events::render(&running.snapshot, filter, view, viewer),

@@ -8,6 +8,7 @@ use event_log::history::primitive_id;
 use event_log::{Entry, Event};
 use serde::{Deserialize, Serialize};
 
+use crate::fencings::{Fencings, NodeFencing};
 use crate::{Health, Level, Problem, Reason};
 
 /// A resource is flapping after this many failures, until it has had none for [`STABLE_MS`].
@@ -69,6 +70,7 @@ pub struct Facts {
     #[serde(skip)]
     pub error: Option<String>,
     departures: BTreeMap<String, Departure>,
+    fencings: Fencings,
     /// The services that have not been seen to work since their node was lost, with that node.
     stranded: BTreeMap<String, String>,
     /// Why the last attempt to fence a node has failed.
@@ -82,6 +84,7 @@ pub struct Facts {
 
 impl Facts {
     pub fn note(&mut self, entry: &Entry) {
+        self.fencings.note(entry);
         match &entry.event {
             Event::Lost { node, resources, .. } => {
                 self.departures.insert(node.clone(), Departure::Lost);
@@ -198,7 +201,13 @@ impl Facts {
         }
     }
 
-    pub(crate) fn is_lost(&self, node: &str) -> bool {
+    #[must_use]
+    pub fn fencing_of(&self, node: &str) -> Option<&NodeFencing> {
+        self.fencings.of(node)
+    }
+
+    #[must_use]
+    pub fn is_lost(&self, node: &str) -> bool {
         self.departures.get(node) == Some(&Departure::Lost)
     }
 
@@ -210,7 +219,8 @@ impl Facts {
         self.failed_fencing.get(node).cloned()
     }
 
-    pub(crate) fn failed_start(&self, resource: &str, node: &str) -> Option<&String> {
+    #[must_use]
+    pub fn failed_start(&self, resource: &str, node: &str) -> Option<&String> {
         self.failed_starts.get(resource)?.get(node)
     }
 

@@ -6,6 +6,7 @@
 pub mod accepted;
 mod checks;
 mod facts;
+mod fencings;
 pub mod incidents;
 mod intent;
 pub mod keys;
@@ -23,6 +24,7 @@ use base::Task;
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
 pub use facts::{Facts, Votes};
+pub use fencings::{FencingSuccess, NodeFencing};
 pub use nodes::is_in_standby;
 pub use relations::Relations;
 use scheduler::config::{QuorumPolicy, Requires};

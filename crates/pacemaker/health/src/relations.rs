@@ -57,6 +57,12 @@ impl Relations {
         self.families.get(first).is_some_and(|family| self.families.get(second) == Some(family))
     }
 
+    /// A number that the connected resources share.
+    #[must_use]
+    pub fn family(&self, id: &str) -> Option<usize> {
+        self.families.get(id).copied()
+    }
+
     pub(crate) fn addresses_of(&self, clone: &str) -> impl Iterator<Item = &String> {
         self.addresses.get(clone).into_iter().flatten()
     }

@@ -324,7 +324,7 @@ impl<'a, 't> Assessment<'a, 't> {
         let Some(failure) = self.failures.get(service.id) else { return problem };
 
         let record = self.state.record(*failure);
-        if problem.reason == Reason::NotRunning && was_recovered(record) {
+        if matches!(problem.reason, Reason::NotRunning | Reason::NoPrimary) && was_recovered(record) {
             return problem;
         }
 
@@ -434,8 +434,14 @@ impl<'a, 't> Assessment<'a, 't> {
             |name| state.config.node_named(name).is_some_and(|it| crate::is_in_standby(state.node_state(it)));
         let mut stops = PlannedStop::all(&state.config.cib, state.config.settings.now_s);
         let top = state.resource(state.config.top(service.first())).configured_id();
+        let group = state
+            .config
+            .lineage(service.first())
+            .map(|it| state.resource(it))
+            .find(|it| it.as_group().is_some());
+        let group = group.map(|it| it.configured_id().to_string());
         Primitive {
-            place: Place { nodes, address: address.flatten(), may_run_elsewhere: false },
+            place: Place { nodes, address: address.flatten(), may_run_elsewhere: false, group },
             owner: self.checks.owners.get(service.id).cloned().unwrap_or_else(|| top.to_string()),
             is_service: !resource.is_fence_device
                 && !resource.is_connection

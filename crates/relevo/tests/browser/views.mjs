@@ -19,7 +19,7 @@ const follow = (name) => main.getByRole("link", { name }).first().click();
 await main.locator("li.group").filter({ hasText: "SITE" }).getByRole("link", { name: "DATA" }).waitFor();
 
 // It also has a line for the recent incident.
-await page.locator("#incidents").getByText("nodo1.example.com was lost").waitFor();
+await page.locator("#incidents").getByText("Earlier incident").first().waitFor();
 
 // The timeline has the figures of the command line, and a failover opens into its phases.
 await open("/manage/timeline?show=hour");

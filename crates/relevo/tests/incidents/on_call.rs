@@ -129,7 +129,7 @@ impl OnCall {
     }
 
     /// Waits for exactly one new incident whose report has this state, trigger and details. Checks that the status and the
-    /// overview name the trigger, and that `relevo why` says what it should. Returns the incident's id.
+    /// overview refer to it, and that `relevo why` says what it should. Returns the incident's id.
     pub fn expect(&self, node: &str, state: &str, trigger: &str, details: &[&str], why: &[&str]) -> String {
         let (title, line) = (format!("({state})"), format!("Trigger: {trigger}"));
         self.c.until(trigger, |_| self.ids(node).last() != self.seen.borrow().last());
@@ -138,17 +138,15 @@ impl OnCall {
         let id = ids.pop().unwrap();
         assert_eq!(ids, *self.seen.borrow(), "{}", self.c.ok(node, "relevo incidents"));
         self.seen.borrow_mut().push(id.clone());
-        let is_open = if state == "open" { "Open for" } else { "!Open for" };
-        assert_says(&self.first_screen(node), &["INCIDENTS:", trigger, &id, is_open]);
+
+        // An open incident is shown with its present causes, which need not include the trigger.
+        let parts = if state == "open" { &["Open for"][..] } else { &["!Open for", trigger] };
+        assert_says(&self.first_screen(node), &[&["INCIDENTS:", &id], parts].concat());
         assert_says(&self.c.ok(node, "pcs status"), &["!INCIDENTS"]);
         self.until_says(node, WHY, why);
         let (curl, root) = ("curl -sk -c /run/jar -b /run/jar", format!("https://{node}.example.com:2224"));
         self.c.ok("host", &format!("{curl} -d username=hacluster -d password={PASSWORD} {root}/login"));
-        self.until_says(
-            "host",
-            &format!("{curl} {root}/manage | sed -z 's/.*<main//; s/<[^>]*>//g'"),
-            &[trigger],
-        );
+        self.until_says("host", &format!("{curl} {root}/manage"), &[&format!("incident?id={id}")]);
         if state == "open" {
             self.until_notified(node, &id, state);
         }

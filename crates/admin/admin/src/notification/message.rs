@@ -14,12 +14,13 @@ const TEXT_BYTES_MAX: usize = 12_000;
 const CHAT_BYTES_MAX: usize = 2_000;
 const TEMPLATE_BYTES_MAX: usize = 20_000;
 const BODY_BYTES_MAX: usize = 60_000;
-const LINE_BYTES_MAX: usize = 300;
+const LINE_BYTES_MAX: usize = 500;
 const MAIL_LINE_BYTES_MAX: usize = 990;
 const ITEMS_MAX: usize = 50;
 const FAILURES_MAX: usize = 5;
 /// The most lines of each kind in a short message.
 const NAMED_MAX: usize = 3;
+const CAUSES_MAX: usize = 4;
 
 #[derive(Debug, Clone)]
 pub struct Sender {
@@ -58,20 +59,25 @@ fn shortened(text: &str, bytes_max: usize) -> String {
     }
 }
 
-/// The four parts of a short message, with the agent's last errors after the cause.
+/// A short message. An open incident has its present causes, and one that has ended has its first fault.
 fn brief(incident: &Incident, now_ms: i64) -> String {
     let brief = incident.brief(now_ms);
-    let mut lines = vec![format!("Impact: {}", brief.impact), format!("Cause: {}", brief.cause)];
+    let mut lines = vec![format!("Impact: {}", brief.impact)];
+
+    let causes = if incident.is_open() { incident.present_causes() } else { vec![brief.cause] };
+    lines.extend(causes.iter().take(CAUSES_MAX).map(|cause| format!("Cause: {cause}")));
+    if causes.len() > CAUSES_MAX {
+        lines.push(format!("Cause: {} more", causes.len() - CAUSES_MAX));
+    }
     if let Some(failure) = incident.unresolved_failure() {
         let last = &failure.stderr[failure.stderr.len().saturating_sub(NAMED_MAX)..];
         lines.extend(last.iter().map(|line| format!("> {line}")));
     }
-    lines.extend(incident.change.as_ref().map(|change| format!("Preceded by: {change}")));
-    lines.push(format!("Now: {}", brief.place));
-    lines.push(format!(
-        "Next: {}",
-        brief.next.as_deref().unwrap_or("relevo status shows whether anything is left to repair")
-    ));
+
+    let change = if incident.is_open() { incident.suspect_change() } else { incident.change.as_ref() };
+    lines.extend(change.map(|change| format!("Preceded by: {change}")));
+    lines.push(format!("Location: {}", brief.place));
+    lines.extend(brief.next.map(|step| format!("Next: {step}")));
     lines.push(format!("Detected: {}", zoned_time(incident.began_ms)));
     lines.iter().map(|line| shortened(&event_log::one_line(line), LINE_BYTES_MAX) + "\n").collect()
 }

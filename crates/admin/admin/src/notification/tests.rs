@@ -150,10 +150,10 @@ fn a_message_has_four_parts_and_a_short_subject() {
     let due = Due { target: "t".into(), severity: row.incident.severity(), row, merged: Vec::new() };
     let message = Message::of(&Sender::of(&Document::new("cib")), &due, None, 5_000);
 
-    assert!(message.subject.starts_with("CRITICAL cluster: db is down (n1: é"), "{}", message.subject);
+    assert!(message.subject.starts_with("CRITICAL cluster: db is down (é"), "{}", message.subject);
     assert_eq!(message.subject.chars().count(), 80);
     let labels: Vec<_> = message.text.lines().filter_map(|line| line.split(':').next()).take(4).collect();
-    assert_eq!(labels, ["Impact", "Cause", "Now", "Next"]);
+    assert_eq!(labels, ["Impact", "Cause", "Location", "Next"]);
 }
 
 #[test]

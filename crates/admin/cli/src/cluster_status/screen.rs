@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use base::Role;
-use base::iso8601::Zone;
 use event_log::history::duration;
 use event_log::incident::Incident;
 use snapshot::health::{Failover, Level};
@@ -13,8 +12,9 @@ use status::Remedy;
 
 use super::table::{Cell, Page, Style};
 
-/// The most problems, the most warnings, and the most details of one problem.
+/// The most problems, the most warnings, and the most lines of an agent's errors.
 const ITEMS_MAX: usize = 3;
+const CAUSES_MAX: usize = 5;
 /// More nodes than this are counted instead of named.
 const NAMES_MAX: usize = 3;
 
@@ -38,11 +38,7 @@ pub(super) fn render(snapshot: &Snapshot, rows_max: usize, has_colour: bool) -> 
     let nodes = snapshot.nodes.iter().filter(|it| it.bundle.is_none()).map(|it| node_row(it, now_ms));
     short_table(&mut page, ["NODE", "STATE", "CHECKS"], nodes.collect(), rows_max);
 
-    let mut topics = snapshot.digest(now_ms, Zone::Local(sys::clock::utc_offset_s));
-    // An incident that has ended is of interest only if it is more serious or newer than the open ones.
-    let rank = |it: &Incident| (it.has_impact(), it.began_ms);
-    let highest = snapshot.incidents.iter().filter(|it| it.is_open()).map(rank).max();
-    topics.retain(|it| it.incident.is_none_or(|it| it.is_open() || Some(rank(it)) > highest));
+    let topics = snapshot.digest();
     let (warnings, problems): (Vec<_>, Vec<_>) = topics.iter().partition(|it| it.is_warning());
     for (list, command) in [(problems, "relevo doctor"), (warnings, "relevo warnings")] {
         for topic in list.iter().take(ITEMS_MAX) {
@@ -54,14 +50,48 @@ pub(super) fn render(snapshot: &Snapshot, rows_max: usize, has_colour: bool) -> 
         }
     }
 
-    if !snapshot.silenced.is_empty() {
-        let mut keys: Vec<String> =
-            snapshot.silenced.iter().take(rows_max).map(ToString::to_string).collect();
-        keys.extend((snapshot.silenced.len() > rows_max).then(|| "...".into()));
-        page.gap();
-        page.paragraph("Silenced: ", Style::Plain, &format!("{} (relevo warnings)", keys.join(", ")));
-    }
+    silences(&mut page, snapshot, rows_max);
+    other_incidents(&mut page, snapshot, now_ms);
     page.lines
+}
+
+/// Each silenced problem in full, because the health omits it, and then the other keys.
+fn silences(page: &mut Page, snapshot: &Snapshot, rows_max: usize) {
+    const LABEL: &str = "Silenced: ";
+    if snapshot.silenced.is_empty() {
+        return;
+    }
+
+    page.gap();
+    for finding in snapshot.silenced_problems().take(ITEMS_MAX) {
+        page.paragraph(LABEL, Style::Yellow, &finding.to_string());
+    }
+
+    let mut keys: Vec<String> = snapshot.silenced.iter().take(rows_max).map(ToString::to_string).collect();
+    keys.extend((snapshot.silenced.len() > rows_max).then(|| "...".into()));
+    page.paragraph(LABEL, Style::Plain, &format!("{} (relevo warnings)", keys.join(", ")));
+}
+
+/// Refers to incidents without naming their causes, which may have been repaired.
+fn other_incidents(page: &mut Page, snapshot: &Snapshot, now_ms: i64) {
+    for (index, incident) in snapshot.other_incidents().take(ITEMS_MAX).enumerate() {
+        if index == 0 {
+            page.gap();
+        }
+        page.paragraph("Earlier: ", Style::Plain, &reference(incident, now_ms));
+    }
+}
+
+fn reference(incident: &Incident, now_ms: i64) -> String {
+    let mut state = if incident.is_open() {
+        format!("open for {}", age(incident.began_ms, now_ms))
+    } else {
+        format!("ended {} ago", age(incident.updated_ms, now_ms))
+    };
+    if !incident.is_open() && incident.has_impact() {
+        state += &format!("; {}", incident.brief(now_ms).impact);
+    }
+    format!("relevo incidents {} ({state})", incident.id)
 }
 
 /// Of too many rows, shows those that need attention, and counts the others by their state.
@@ -202,24 +232,23 @@ fn describe(page: &mut Page, topic: &Topic<'_>, now_ms: i64) {
         Severity::Serious | Severity::Down => Style::Red,
     };
     page.gap();
-    page.paragraph(if topic.is_warning() { "Warning: " } else { "" }, style, &format!("{}.", topic.title));
-    if let Some(cause) = &topic.cause {
+    let label = if topic.is_warning() && !topic.is_remark { "Warning: " } else { "" };
+    page.paragraph(label, style, &format!("{}.", topic.title));
+
+    for cause in topic.causes.iter().take(CAUSES_MAX) {
         page.paragraph("Cause:   ", Style::Plain, &cause.to_string());
     }
-    if let Some(failure) = topic.incident.and_then(|it| it.unresolved_failure()) {
+    if topic.causes.len() > CAUSES_MAX {
+        let more = topic.causes.len() - CAUSES_MAX;
+        page.paragraph("Cause:   ", Style::Plain, &format!("{more} more: relevo doctor"));
+    }
+    if let Some((_, failure)) = topic.failure {
         for line in &failure.stderr[failure.stderr.len().saturating_sub(ITEMS_MAX)..] {
             page.paragraph("       > ", Style::Faint, line);
         }
     }
-    for finding in topic.details.iter().take(ITEMS_MAX) {
-        page.paragraph("Now:     ", Style::Plain, &finding.to_string());
-    }
-    if topic.details.len() > ITEMS_MAX {
-        page.paragraph(
-            "Now:     ",
-            Style::Plain,
-            &format!("{} more: relevo doctor", topic.details.len() - ITEMS_MAX),
-        );
+    if let Some(change) = topic.incident.and_then(Incident::suspect_change) {
+        page.paragraph("Preceded by: ", Style::Plain, &change.to_string());
     }
 
     if let Some(remedy) = &topic.remedy {
@@ -232,29 +261,20 @@ fn describe(page: &mut Page, topic: &Topic<'_>, now_ms: i64) {
         advise(page, "Or:      ", remedy);
     }
     if let Some(incident) = topic.incident {
-        let state = if incident.is_open() {
-            format!("open for {}", age(incident.began_ms, now_ms))
-        } else {
-            format!("ended {} ago", age(incident.updated_ms, now_ms))
-        };
-        page.paragraph("Details: ", Style::Plain, &format!("relevo incidents {} ({state})", incident.id));
+        page.paragraph("Details: ", Style::Plain, &reference(incident, now_ms));
     }
 }
 
+/// A command has a line to itself, so that it can be copied whole.
 fn advise(page: &mut Page, label: &str, remedy: &Remedy) {
-    // Unlike the command of pcs, this one probes the node first.
-    if let Remedy::EndStandby(node) = remedy {
-        return page.command(label, &format!("relevo drain {node} --undo"));
+    match remedy {
+        Remedy::Manual(advice) => page.advice(label, &advice.english),
+        // Unlike the command of pcs, this one probes the node first.
+        Remedy::EndStandby(node) => page.command(label, &format!("relevo drain {node} --undo")),
+        _ => page.command(label, &remedy.command()),
     }
-
-    let text = remedy.to_string();
-    if matches!(remedy, Remedy::Manual(_)) || label.len() + text.len() <= super::table::WIDTH {
-        return page.paragraph(label, Style::Plain, &text);
-    }
-
-    page.command(label, &remedy.command());
     if let Some(note) = remedy.note() {
-        page.paragraph(&" ".repeat(label.len()), Style::Plain, &format!("({note})"));
+        page.advice(&" ".repeat(label.len()), &format!("({note})"));
     }
 }
 
@@ -297,6 +317,26 @@ mod tests {
     }
 
     #[test]
+    fn a_command_is_never_broken_and_its_note_is_on_another_line() {
+        let id = "r".repeat(70);
+        let mut page = Page { has_colour: false, lines: Vec::new() };
+        advise(&mut page, "Next: ", &Remedy::CleanUpResource(id.clone()));
+        advise(
+            &mut page,
+            "Next: ",
+            &Remedy::Manual(format!("repair it, or lift the ban: pcs resource clear {id}").into()),
+        );
+
+        let expected = [
+            format!("Next: pcs resource cleanup {id}"),
+            "      (after fixing the cause)".into(),
+            "Next: repair it, or lift the ban:".into(),
+            format!("      pcs resource clear {id}"),
+        ];
+        assert_eq!(page.lines, expected);
+    }
+
+    #[test]
     fn an_unchecked_failover_is_a_warning() {
         let warns = |count| {
             render(&cluster(count, "n1"), 16, false).join("\n").contains("Warning: In a cluster of this size")
@@ -308,7 +348,8 @@ mod tests {
     fn long_names_fit_80_columns_and_colour_changes_no_text() {
         let snapshot = cluster(2, &"n".repeat(90));
         let lines = render(&snapshot, 16, false);
-        assert!(lines.iter().all(|it| it.chars().count() <= 80 && !it.contains('\x1b')), "{lines:#?}");
+        let fits = |line: &str| line.chars().count() <= 80 || line.starts_with("Next: ");
+        assert!(lines.iter().all(|it| fits(it) && !it.contains('\x1b')), "{lines:#?}");
 
         let coloured = format!("m{}", render(&snapshot, 16, true).join("\n"));
         let parts: Vec<&str> = coloured.split('\x1b').map(|it| it.split_once('m').unwrap().1).collect();

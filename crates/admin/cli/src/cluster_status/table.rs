@@ -2,7 +2,7 @@
 
 use pcs::router::wrap_to;
 
-pub(super) const WIDTH: usize = 80;
+const WIDTH: usize = 80;
 const PARAGRAPH_LINES_MAX: usize = 8;
 const GAP: &str = "  ";
 
@@ -51,12 +51,34 @@ impl Page {
         self.labelled(label, style, lines);
     }
 
-    /// A long command gets continuation lines, so that it can still be pasted into a shell.
+    /// A command stays on one line, however long it is. A terminal wraps it without changing what is copied.
     pub fn command(&mut self, label: &str, command: &str) {
-        const CONTINUED: &str = " \\";
-        let text = wrap_to(&event_log::one_line(command), WIDTH - label.len() - CONTINUED.len(), 0, 0);
-        let text = text.trim_end().replace('\n', &format!("{CONTINUED}\n"));
-        self.labelled(label, Style::Plain, text.lines().map(String::from).collect());
+        self.labelled(label, Style::Plain, vec![event_log::one_line(command)]);
+    }
+
+    /// Advice may contain commands, so it is broken only after punctuation.
+    pub fn advice(&mut self, label: &str, text: &str) {
+        let mut clauses = vec![String::new()];
+        for word in event_log::one_line(text).split_inclusive(' ') {
+            if let Some(clause) = clauses.last_mut() {
+                clause.push_str(word);
+            }
+            if word.trim_end().ends_with([',', ';', ':']) {
+                clauses.push(String::new());
+            }
+        }
+
+        let fits = |line: &str, clause: &str| {
+            label.len() + line.chars().count() + clause.trim_end().chars().count() <= WIDTH
+        };
+        let mut lines: Vec<String> = Vec::new();
+        for clause in clauses {
+            match lines.last_mut() {
+                Some(line) if fits(line, &clause) => line.push_str(&clause),
+                _ => lines.push(clause),
+            }
+        }
+        self.labelled(label, Style::Plain, lines.iter().map(|it| it.trim_end().into()).collect());
     }
 
     fn labelled(&mut self, label: &str, style: Style, lines: Vec<String>) {

@@ -175,6 +175,7 @@ fn to_json(target: &Target, table: &Table) -> serde_json::Value {
         "destination": target.channel.destination(),
         "is_enabled": target.is_enabled,
         "is_critical_only": target.options.is_critical_only,
+        "is_rate_limited": table.rate_limited.contains(&target.id),
         "last_delivery": last,
     })
 }
@@ -203,6 +204,9 @@ fn list(env: &mut Env<'_>, is_json: bool) -> Result<(), Error> {
         if let Some((at_ms, attempt)) = table.attempts.get(&target.id) {
             let result = attempt.failure.as_ref().map_or("sent".into(), |reason| format!("failed: {reason}"));
             out(&format!("  {} incident {}: {result}", events::time(*at_ms), attempt.incident));
+        }
+        if table.rate_limited.contains(&target.id) {
+            out("  The rate limit is holding back a message");
         }
     }
     Ok(())

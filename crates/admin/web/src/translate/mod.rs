@@ -46,6 +46,7 @@ impl Translate for Cause {
         match self {
             Cause::Scheduler(reason) => reason.spanish(),
             Cause::Reported(text) => text.spanish(),
+            Cause::Of(summary, cause) => format!("{summary:#}: {}", cause.spanish()),
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Incidents: as a list, and as a report.
 
 use event_log::history::{Outage, duration};
-use event_log::incident::{Bound, Incident, Severity, State, Trigger, Wait};
+use event_log::incident::{Bound, Incident, Severity, State, Trigger};
 use maud::{Markup, html};
-use status::Remedy;
+use snapshot::Snapshot;
 
 use super::{missing, unavailable};
 use crate::advice::fix;
@@ -90,7 +90,7 @@ pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-pub(super) fn one(id: &str, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn one(snapshot: &Snapshot, id: &str, view: &View, viewer: &Viewer) -> Markup {
     let (l, now_ms) = (viewer.language, viewer.now_ms());
     let name = l.say("Incident", "Incidente");
     let Details::Events(log) = &viewer.details else { return html! { h1 { (name) } (unavailable(viewer)) } };
@@ -106,6 +106,8 @@ pub(super) fn one(id: &str, view: &View, viewer: &Viewer) -> Markup {
     let decisions = incident.decisions.iter().map(|action| html! { span { (capitalized(&action.text(l))) } });
     let events: Vec<_> =
         incident.entries.iter().filter_map(|index| log.events.get(*index)?.as_ref()).collect();
+    let next =
+        snapshot.findings.iter().filter(|it| it.is_part_of(incident)).find_map(|it| it.remedy.as_ref());
     html! {
         div.title { h1 { (title(l, incident)) } (state(l, incident)) }
         (tabs(viewer, view))
@@ -116,10 +118,13 @@ pub(super) fn one(id: &str, view: &View, viewer: &Viewer) -> Markup {
                 @if incident.state == State::Resolved { dt { (l.say("Ended", "Final")) } dd { (time(viewer, incident.updated_ms / 1_000)) } }
                 @if let Some(change) = &incident.change { dt { (l.say("Preceded by", "Precedido por")) } dd { (change.text(l)) } }
                 dt { (l.say("Outcome", "Resultado")) } dd { (outcome(l, incident, now_ms)) }
+                @if incident.is_open() {
+                    @for cause in incident.present_causes() { dt { (l.say("Present cause", "Causa actual")) } dd { (cause.text(l)) } }
+                }
                 @for fencing in &incident.fencing { dt { "Fencing" } dd { (fencing.text(l)) } }
             }
             div.acts {
-                @if let Some(next) = next_step(incident) { (fix(viewer, view, &next)) }
+                @if let Some(next) = next { (fix(viewer, view, next)) }
                 @if let Some(failover) = log.history.failovers.iter().find(|failover| failover.incident == id) {
                     a.a href=(View::Failover(failover.at_ms).address()) { (l.say("Phases of the failover", "Fases de la conmutación")) }
                 }
@@ -138,25 +143,6 @@ pub(super) fn one(id: &str, view: &View, viewer: &Viewer) -> Markup {
             summary { (l.say("Text for a post-mortem", "Texto para un post mortem (en inglés)")) }
             pre.output.copy lang="en" { (incident.report(&log.entries, now_ms, &snapshot::incidents::zoned_time)) }
         }
-    }
-}
-
-/// The most urgent step that is safe.
-fn next_step(incident: &Incident) -> Option<Remedy> {
-    if !incident.is_open() {
-        return None;
-    }
-    if incident.waits.contains(&Wait::Quorum) {
-        return Some(Remedy::ShowMissingNodes);
-    }
-    for fencing in &incident.fencing {
-        if incident.waits.contains(&Wait::Fencing { node: fencing.node.clone() }) {
-            return fencing.last_failure.is_some().then(|| Remedy::FenceNode(fencing.node.clone()));
-        }
-    }
-    match incident.unresolved_failure() {
-        Some(failure) => Some(Remedy::CleanUpResource(failure.resource.clone())),
-        None => incident.unavailable().next().map(|id| Remedy::ExplainResource(id.into())),
     }
 }
 

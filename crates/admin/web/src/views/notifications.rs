@@ -63,6 +63,9 @@ fn row(snapshot: &Snapshot, target: &Target, view: &View, viewer: &Viewer) -> Ma
                         None => p.soft { (l.say("Last notification: ", "Última notificación: ")) (time(viewer, at_ms / 1_000)) },
                     }
                 }
+                @if snapshot.rate_limited_targets.contains(&target.id) {
+                    p { (pill(Tone::Warn, l.say("The rate limit is holding back a message", "El límite de frecuencia retiene un mensaje"))) }
+                }
             }
             div.acts { (act_on(viewer, view, "notify-test", &target.id)) (act_on(viewer, view, "notify-remove", &target.id)) }
         }

@@ -1,32 +1,34 @@
 //! The cluster at a glance: its picture, and each problem once with its remedy.
 
+use event_log::incident::Incident;
 use maud::{Markup, html};
 use snapshot::{EventKind, Severity, Snapshot, Topic};
 
 use crate::advice::{fix, remedies};
-use crate::components::{act, act_named, agent_errors, link, recent_events, time};
+use crate::components::{act, act_named, act_on, agent_errors, link, recent_events, time};
 use crate::language::say;
 use crate::phrases::Tone;
 use crate::translate::Translate;
 use crate::{Filter, View, Viewer};
 
 const EVENTS_MAX: usize = 5;
-/// Further problems, warnings or details of an incident are folded.
+/// Further problems, warnings or causes of one problem are folded.
 const UNFOLDED_MAX: usize = 3;
 
 pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let events = snapshot.events.iter().filter(|it| !matches!(it.what, EventKind::Configuration { .. }));
     let events: Vec<_> = events.take(EVENTS_MAX).collect();
-    let topics = snapshot.digest(viewer.now_ms(), viewer.zone);
+    let topics = snapshot.digest();
     let list = |is_wanted: fn(&Topic<'_>) -> bool| {
         folded(viewer, topics.iter().filter(|it| is_wanted(it)).map(|it| notice(it, view, viewer)).collect())
     };
     html! {
         h1.unseen { (snapshot.cluster_name) }
         div.notices #problems { (list(|it| it.severity > Severity::Notice)) }
+        div.notices #silences { (silences(snapshot, view, viewer)) }
         (super::picture::render(snapshot, viewer))
         @if snapshot.resources.iter().all(|one| one.is_fence_device) { (first_steps(view, viewer)) }
-        div.notices #incidents { (list(|it| it.severity == Severity::Notice && !it.is_warning())) }
+        div.notices #incidents { @for incident in snapshot.other_incidents() { (other_incident(incident, viewer)) } }
         div.notices { (list(|it| it.is_warning())) }
         (recent_events(viewer, &events, EVENTS_MAX, Filter::default()))
     }
@@ -48,7 +50,7 @@ fn notice(topic: &Topic<'_>, view: &View, viewer: &Viewer) -> Markup {
     let is_problem = topic.severity > Severity::Notice;
     let tone = match topic.severity {
         Severity::Serious | Severity::Down => Tone::Bad,
-        Severity::Notice if !topic.is_warning() => Tone::Quiet,
+        _ if topic.is_remark => Tone::Quiet,
         _ => Tone::Warn,
     };
     let title = html! { span.symbol aria-hidden="true" { (tone.symbol()) } (topic.title.text(l)) };
@@ -56,23 +58,64 @@ fn notice(topic: &Topic<'_>, view: &View, viewer: &Viewer) -> Markup {
         div class={ "notice " (tone.class()) @if is_problem { " problem" } } {
             div {
                 @if is_problem { h2 { (title) } } @else { p { (title) "." } }
-                @if let Some(cause) = &topic.cause { p { b { (l.say("Cause: ", "Causa: ")) } (cause.text(l)) } }
-                (folded(viewer, topic.details.iter().map(|it| html! { p { b { (l.say("Now: ", "Ahora: ")) } (it.text(l)) } }).collect()))
-                @if let Some(failure) = topic.incident.and_then(|it| it.unresolved_failure()) {
-                    (agent_errors(viewer, &failure.resource, &failure.node, &failure.stderr))
+                (folded(viewer, topic.causes.iter().map(|it| html! { p { b { (l.say("Cause: ", "Causa: ")) } (it.text(l)) } }).collect()))
+                @if let Some((id, failure)) = topic.failure { (agent_errors(viewer, id, &failure.node, &failure.stderr)) }
+                @if let Some(change) = topic.incident.and_then(Incident::suspect_change) {
+                    p { b { (l.say("Preceded by: ", "Precedido por: ")) } (change.text(l)) }
                 }
             }
             @if is_problem && topic.remedy.is_some() { b { (l.say("Next:", "Siguiente paso:")) } }
             @if let Some(finding) = topic.lead { (remedies(viewer, view, finding)) }
             @else if let Some(remedy) = &topic.remedy { (fix(viewer, view, remedy)) }
-            @if let Some(incident) = topic.incident {
-                p.report {
-                    @if incident.is_open() { (l.say("Since ", "Desde ")) (time(viewer, incident.began_ms / 1_000)) }
-                    @else { (l.say("Ended ", "Terminó el ")) (time(viewer, incident.updated_ms / 1_000)) }
-                    " · " (link(&View::Incident(incident.id.clone()), l.say("View incident", "Ver el incidente")))
-                }
-            }
+            @if let Some(incident) = topic.incident { (reference(incident, viewer)) }
         }
+    }
+}
+
+fn reference(incident: &Incident, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    html! {
+        p.report {
+            @if incident.is_open() { (l.say("Since ", "Desde ")) (time(viewer, incident.began_ms / 1_000)) }
+            @else { (l.say("Ended ", "Terminó el ")) (time(viewer, incident.updated_ms / 1_000)) }
+            " · " (link(&View::Incident(incident.id.clone()), l.say("View incident", "Ver el incidente")))
+        }
+    }
+}
+
+/// Refers to an incident without naming its cause, which may have been repaired.
+fn other_incident(incident: &Incident, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let impact =
+        (!incident.is_open() && incident.has_impact()).then(|| incident.brief(viewer.now_ms()).impact);
+    html! {
+        div class={ "notice " (Tone::Quiet.class()) } {
+            div { p { (l.say("Earlier incident", "Incidente anterior")) @if let Some(impact) = impact { ": " (impact.text(l)) } "." } }
+            (reference(incident, viewer))
+        }
+    }
+}
+
+/// The health omits a silenced problem, so the overview states it.
+fn silences(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    if snapshot.silenced.is_empty() {
+        return html! {};
+    }
+
+    let problems = snapshot
+        .silenced_problems()
+        .map(|it| html! { p { b { (l.say("Silenced: ", "Silenciado: ")) } (it.text(l)) } });
+    let keys = snapshot.silenced.iter().map(|key| html! {
+        p { (key.code.about().text(l)) " " code { (key) } " " span.minor { (act_on(viewer, view, "unsilence", &key.to_string())) } }
+    });
+    let count = snapshot.silenced.len();
+    let tone = if snapshot.silenced_problems().next().is_some() { Tone::Warn } else { Tone::Quiet };
+    html! {
+        div class={ "notice " (tone.class()) } { div {
+            (folded(viewer, problems.collect()))
+            details { summary { (say!(l, "Silenced warnings: {count}", "Avisos silenciados: {count}")) } @for key in keys { (key) } }
+        } }
     }
 }
 

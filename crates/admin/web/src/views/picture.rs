@@ -1,5 +1,6 @@
 //! The picture of the cluster: the nodes side by side, with the addresses above them and the links below.
 
+use base::Role;
 use maud::{Markup, html};
 use snapshot::health::{Level, Problem, Reason};
 use snapshot::{Collection, Node, NodeKind, Resource, Snapshot, State};
@@ -110,12 +111,19 @@ fn card(l: Language, snapshot: &Snapshot, node: &Node, is_detailed: bool) -> Mar
         here.sort_by_key(|one| !one.is_in_trouble());
     }
 
+    let has_failed_here = |it: &&Resource| it.failures.iter().any(|it| it.bars_node && it.node == node.name);
+    let mut barred = snapshot.services();
+    barred.retain(|it| has_failed_here(it) && !runs_on(it, node));
+
     html! {
         article class={ "node " (tone.class()) } {
             h2 { (link(&View::Node(node.name.clone()), &node.name)) " " (pill(tone, state)) }
             small { (super::nodes::facts(l, snapshot, node, node.kind != NodeKind::Member)) }
             ul.services { @for one in here.iter().take(limit) { (chip(l, one, node, is_detailed)) } }
             @if here.len() > limit { p { (more(l, here.len() - limit, Filter { node: node.name.clone(), ..Filter::default() })) } }
+            @if !barred.is_empty() {
+                ul.services { @for one in barred.iter().take(CARD_ITEMS_MAX) { li { (chip_link(one, Tone::Bad, l.say("Failed here", "Falló aquí"))) } } }
+            }
             @if here.is_empty() { p.soft { (l.say("No resources", "Sin recursos")) } }
             (checks(l, node.checks.iter().take(CARD_ITEMS_MAX)))
         }
@@ -144,7 +152,10 @@ fn chip(l: Language, resource: &Resource, node: &Node, is_detailed: bool) -> Mar
     } else {
         resource.state
     };
-    let impairment = resource.health.filter(|level| state == State::Running && *level > Level::Degraded);
+    // A replica works even while its clone has no promoted instance.
+    let is_replica = place.is_some_and(|it| it.role == Role::Unpromoted);
+    let impairment =
+        resource.health.filter(|level| state == State::Running && *level > Level::Degraded && !is_replica);
     let (tone, state_text) = impairment.map_or(resource_state(l, state), |level| phrases::health(l, level));
     let is_frame = resource.collection == Collection::Group && is_detailed;
     let count = resource.members.len();

@@ -1,23 +1,26 @@
 //! An incident in the four parts that every screen and message shows.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base::{Text, text};
 
-use super::{Bound, Failure, Incident, State, Trigger, Wait};
-use crate::health::{Level, Origin, Problem, Reason};
+use super::{Bound, Failure, Incident, Place, State, Trigger, Wait};
+use crate::health::{Level, Problem, Reason};
 use crate::history::duration;
 use crate::one_line;
 
 /// Downtimes that differ by less than this are given as one.
 const ALIKE_MS: u64 = 500;
 const SUBJECT_CHARS_MAX: usize = 80;
+/// The most services, and the most causes, that a sentence names.
+const NAMED_MAX: usize = 3;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Brief {
     pub impact: Text,
+    /// The present causes while the incident is open, and afterwards its first fault.
     pub cause: Text,
-    /// Where the services run now, and what is still in the way.
+    /// Where the services run. After the end, also what is left to repair.
     pub place: Text,
     /// `None` once the incident has ended.
     pub next: Option<String>,
@@ -35,65 +38,132 @@ impl Bound {
     }
 }
 
-/// The names, and in English the verb that agrees with them. The Spanish sentences need none.
-fn with_verb(names: &[impl AsRef<str>], singular: &str, plural: &str) -> Text {
-    let list = Text::list(names);
-    let verb = if names.len() == 1 { singular } else { plural };
-    text!("{list} {verb}", "{list:#}")
+/// The ids of services. If they are too many to list, the members of each group are counted under its name.
+pub fn name_services<'a>(
+    ids: impl IntoIterator<Item = &'a str>,
+    place_of: impl Fn(&str) -> Option<&'a Place>,
+) -> Text {
+    let ids = Vec::from_iter(ids);
+    if ids.len() <= NAMED_MAX {
+        return Text::list(&ids);
+    }
+
+    let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for id in ids {
+        groups.entry(place_of(id).and_then(|it| it.group.as_deref()).unwrap_or(id)).or_default().push(id);
+    }
+    let mut names: Vec<Text> = Vec::new();
+    for (group, members) in groups {
+        let count = members.len();
+        names.push(match members[..] {
+            [id] => id.into(),
+            _ => text!("{count} services of {group}", "{count} servicios de {group}"),
+        });
+    }
+
+    Text {
+        english: Text::list(&Vec::from_iter(names.iter().map(|it| &it.english))).english,
+        spanish: Text::list(&Vec::from_iter(names.iter().map(|it| &it.spanish))).spanish,
+    }
 }
 
-fn explained(problem: &Problem) -> Text {
+pub(super) fn explained(problem: &Problem) -> Text {
     problem.explanation.as_ref().map_or_else(|| problem.describe(), Text::from)
+}
+
+/// What is known about a cause in few words: its node, and what an agent or a check has reported there.
+struct ShortCause<'a> {
+    node: Option<&'a str>,
+    words: String,
 }
 
 impl Incident {
     #[must_use]
     pub fn brief(&self, now_ms: i64) -> Brief {
-        let impact = self.impact(now_ms);
         let mut place = self.place();
-        if let Some(obstacle) = self.obstacle().filter(|it| *it != impact) {
-            place = text!("{place}; {obstacle}", "{place:#}; {obstacle:#}");
+        if let Some(aftermath) = self.aftermath() {
+            place = text!("{place}; {aftermath}", "{place:#}; {aftermath:#}");
         }
-        Brief { impact, cause: self.root_cause(), place, next: self.next_step() }
+        Brief { impact: self.impact(now_ms), cause: self.brief_cause(), place, next: self.next_step() }
     }
 
     /// The impact and the cause in one line.
     #[must_use]
     pub fn headline(&self, now_ms: i64) -> String {
         let impact = self.impact(now_ms).english;
-        let cause = self.root_cause().english;
+        let cause = self.brief_cause().english;
         one_line(&if cause.starts_with(&impact) { cause } else { format!("{impact}: {cause}") })
     }
 
-    /// The headline as the subject of a message. If that is too long, the cause is shortened.
+    /// The headline as the subject of a message. If that is too long, it has the most complete form of the cause that fits.
     #[must_use]
     pub fn subject(&self, label: &str, now_ms: i64) -> String {
-        let fits = |text: &str| text.chars().count() <= SUBJECT_CHARS_MAX;
-        let mut subject = one_line(&format!("{label}: {}", self.headline(now_ms)));
-        if let Some(words) = self.short_cause().filter(|_| !fits(&subject)) {
-            subject = one_line(&format!("{label}: {} ({words})", self.impact(now_ms)));
+        let impact = self.impact(now_ms);
+        let mut forms = vec![one_line(&format!("{label}: {}", self.headline(now_ms)))];
+        if let Some(ShortCause { node, words }) = self.short_cause() {
+            let unnamed = node.filter(|node| !words.contains(node));
+            forms.extend(unnamed.map(|node| one_line(&format!("{label}: {impact} ({node}: {words})"))));
+            forms.push(one_line(&format!("{label}: {impact} ({words})")));
         }
-        if !fits(&subject) {
-            subject = subject.chars().take(SUBJECT_CHARS_MAX - "...".len()).collect::<String>() + "...";
+        if let Some(subject) = forms.iter().find(|it| it.chars().count() <= SUBJECT_CHARS_MAX) {
+            return subject.clone();
         }
-        subject
+
+        let shortest = forms.pop().unwrap_or_default();
+        shortest.chars().take(SUBJECT_CHARS_MAX - "...".len()).collect::<String>() + "..."
     }
 
-    /// The node, and what its agent or check has reported.
-    fn short_cause(&self) -> Option<String> {
-        let (node, words) = match (&self.cause, &self.trigger) {
-            (Some(cause), _) if matches!(cause.reason, Reason::LinkDown { .. }) => {
-                return Some(cause.summary().english);
+    fn short_cause(&self) -> Option<ShortCause<'_>> {
+        if let Trigger::NodeLost { nodes, quorum_lost: true } = &self.trigger
+            && (!self.is_open() || self.waits.contains(&Wait::Quorum))
+        {
+            return Some(ShortCause { node: None, words: format!("no quorum without {}", nodes.join(", ")) });
+        }
+
+        let lasting = self.lasting_problems().find(|it| it.detail.is_some() || it.resource.is_none());
+        if let Some(problem) = lasting {
+            return self.short_problem(problem);
+        }
+        if let Some(Failure { node, reason, .. }) = self.unresolved_failure() {
+            return Some(ShortCause { node: Some(node), words: reason.clone() });
+        }
+        // The first fault may have been repaired, while a problem without a short form lasts.
+        if self.lasting_problems().next().is_some() {
+            return None;
+        }
+
+        match (&self.cause, &self.trigger) {
+            (Some(cause), _) => self.short_problem(cause),
+            (None, Trigger::OperationFailed { node, reason, .. }) => {
+                Some(ShortCause { node: Some(node), words: reason.clone() })
             }
-            (Some(cause), _) => (cause.node.as_ref(), cause.detail.as_ref()?),
-            (None, Trigger::OperationFailed { node, reason, .. }) => (Some(node), reason),
-            (None, Trigger::NodeLost { nodes, quorum_lost: true }) => {
-                return Some(format!("no quorum without {}", nodes.join(", ")));
+            _ => None,
+        }
+    }
+
+    fn short_problem<'a>(&self, problem: &'a Problem) -> Option<ShortCause<'a>> {
+        let node = problem.node.as_deref();
+        let is_fenced = self.fencing.iter().any(|it| Some(&*it.node) == node && it.fenced_by.is_some());
+        let words = match (&problem.reason, &problem.detail) {
+            (Reason::NodeOffline, _) if is_fenced => format!("{} was fenced", node?),
+            (Reason::NodeUnclean, Some(failure)) => format!("fencing failed: {failure}"),
+            (Reason::LinkDown { .. }, _) => problem.summary().english,
+            (_, None) if problem.resource.is_none() => problem.summary().english,
+            (_, detail) => {
+                // The detail of a failed operation also names the operation and the node.
+                let detail = detail.as_ref()?;
+                let is_meant = |it: &&Failure| Some(&*it.node) == node && detail.ends_with(&it.reason);
+                self.failures.iter().rfind(is_meant).map_or(detail, |it| &it.reason).clone()
             }
-            _ => return None,
         };
-        let unnamed = node.filter(|node| !words.contains(*node));
-        Some(unnamed.map_or_else(|| words.clone(), |node| format!("{node}: {words}")))
+        Some(ShortCause { node, words })
+    }
+
+    /// The names, and in English the verb that agrees with them. The Spanish sentences need none.
+    fn with_verb(&self, names: &[impl AsRef<str>], singular: &str, plural: &str) -> Text {
+        let list = name_services(names.iter().map(AsRef::as_ref), |id| self.places.get(id));
+        let verb = if names.len() == 1 { singular } else { plural };
+        text!("{list} {verb}", "{list:#}")
     }
 
     fn impact(&self, now_ms: i64) -> Text {
@@ -113,7 +183,7 @@ impl Incident {
             return text!("{names} may be down", "{names:#} quizá sin servicio");
         }
         if !down.is_empty() {
-            let down = with_verb(&down, "is", "are");
+            let down = self.with_verb(&down, "is", "are");
             return text!("{down} down", "{down:#} sin servicio");
         }
         if let Some(problem) = lasting.or(self.duplicates.first()) {
@@ -164,13 +234,24 @@ impl Incident {
             bound => bound,
         };
 
-        let names = with_verb(&Vec::from_iter(totals_ms.keys()), "was", "were");
+        let names = self.with_verb(&Vec::from_iter(totals_ms.keys()), "was", "were");
         let time = bound.qualify(*longest_ms);
         Some(text!("{names} down for {time}", "{names:#} sin servicio durante {time:#}"))
     }
 
-    fn root_cause(&self) -> Text {
+    /// The fault with which it began, and which may have been repaired since.
+    #[must_use]
+    pub fn first_fault(&self) -> Text {
         self.cause.as_ref().map_or_else(|| self.trigger.describe(), explained)
+    }
+
+    fn brief_cause(&self) -> Text {
+        if !self.is_open() {
+            return self.first_fault();
+        }
+
+        let causes = self.present_causes().into_iter().take(NAMED_MAX);
+        causes.reduce(|list, next| text!("{list}; {next}", "{list:#}; {next:#}")).unwrap_or_default()
     }
 
     /// The place of the service that matters most, which is one that is down or else an address, and of those beside it.
@@ -185,12 +266,12 @@ impl Incident {
             names.push(place.address.as_ref().map_or_else(|| id.clone(), |ip| format!("{id} ({ip})")));
         }
         if !main.nodes.is_empty() {
-            let names = with_verb(&names, "runs", "run");
+            let names = self.with_verb(&names, "runs", "run");
             let nodes = Text::list(&main.nodes);
             return text!("{names} on {nodes}", "{names:#} en {nodes:#}");
         }
 
-        let names = with_verb(&names, "is", "are");
+        let names = self.with_verb(&names, "is", "are");
         if self.waits.contains(&Wait::Quorum) || main.may_run_elsewhere || self.may_be_split() {
             return text!(
                 "{names} not in service in this partition",
@@ -200,45 +281,22 @@ impl Incident {
         text!("{names} not in service on any node", "{names:#} sin servicio en ningún nodo")
     }
 
-    /// The most urgent present fault that the cause does not name.
-    fn obstacle(&self) -> Option<Text> {
-        if !self.is_open() {
-            // A failed start bans its node until a cleanup, although the service has recovered elsewhere.
-            if let Some(Failure { resource, operation, node, .. }) = self.failed_recovery()
-                && self.absent_nodes.is_empty()
-                && self.places.get(resource).is_some_and(|it| !it.nodes.contains(node))
-            {
-                return Some(text!(
-                    "{operation} of {resource} failed on {node}",
-                    "la operación {operation} de {resource} falló en {node}"
-                ));
-            }
-
-            let absent = with_verb(&self.absent_nodes, "has", "have");
-            return (!self.absent_nodes.is_empty())
-                .then(|| text!("{absent} not rejoined", "{absent:#} aún fuera del clúster"));
+    /// What was left to repair when it ended.
+    fn aftermath(&self) -> Option<Text> {
+        if self.is_open() {
+            return None;
+        }
+        if !self.absent_nodes.is_empty() {
+            let absent = self.with_verb(&self.absent_nodes, "has", "have");
+            return Some(text!("{absent} not rejoined", "{absent:#} aún fuera del clúster"));
         }
 
-        let mut unfenced = self.fencing.iter().filter(|it| it.fenced_by.is_none());
-        if let Some((node, reason)) = unfenced.find_map(|it| Some((&it.node, it.last_failure.as_ref()?))) {
-            return Some(text!("fencing of {node} failed: {reason}", "el fencing de {node} falló: {reason}"));
-        }
-
-        let is_news = |it: &&Problem| match (&it.reason, &self.cause) {
-            (_, Some(cause)) if explained(it) == explained(cause) => false,
-            _ if it.explanation.is_some() => true,
-            (Reason::NodeOffline | Reason::NodeUnclean | Reason::NoQuorum | Reason::Unconfirmed, _) => false,
-            (Reason::NotRunning | Reason::NoPrimary, _) => it.detail.is_some(),
-            _ => it.origin == Origin::Fault,
-        };
-        self.problems.iter().find(is_news).map(explained).or_else(|| self.waits.first().map(Wait::describe))
-    }
-
-    /// The keeper of an earlier release records no remedies.
-    pub(super) fn next_step(&self) -> Option<String> {
-        let remedy = self.problems.first().and_then(|it| it.remedy.clone());
-        let inquiry =
-            self.unavailable().next().map_or("relevo status".into(), |id| format!("relevo why {id}"));
-        self.is_open().then(|| remedy.unwrap_or(inquiry))
+        // A failed start bans its node until a cleanup, although the service has recovered elsewhere.
+        let Failure { resource, operation, node, .. } = self.failed_recovery()?;
+        self.places.get(resource).filter(|it| !it.nodes.contains(node))?;
+        Some(text!(
+            "{operation} of {resource} failed on {node}",
+            "la operación {operation} de {resource} falló en {node}"
+        ))
     }
 }

@@ -4,6 +4,7 @@
 
 mod brief;
 pub mod legacy;
+mod present;
 mod report;
 pub mod table;
 mod timeline;
@@ -12,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-pub use brief::Brief;
+pub use brief::{Brief, name_services};
 pub use timeline::locate;
 
 use crate::decision::Action;
@@ -80,6 +81,9 @@ pub struct Place {
     /// The observer is cut off from an unfenced node, which may have the address.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_run_elsewhere: bool,
+    /// The id of the group of which it is a member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

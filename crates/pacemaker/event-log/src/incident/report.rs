@@ -93,7 +93,7 @@ impl fmt::Display for FenceCause {
 }
 
 impl Wait {
-    pub(super) fn describe(&self) -> Text {
+    fn describe(&self) -> Text {
         match self {
             Wait::Fencing { node } => {
                 text!("waiting for the fencing of {node}", "a la espera del fencing de {node}")
@@ -120,9 +120,17 @@ impl fmt::Display for State {
     }
 }
 
+impl Failure {
+    #[must_use]
+    pub fn describe(&self) -> Text {
+        let Failure { resource, operation, node, reason, .. } = self.clone();
+        Trigger::OperationFailed { resource, operation, node, reason }.describe()
+    }
+}
+
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of {} failed on {}: {}", self.operation, self.resource, self.node, self.reason)
+        self.describe().fmt(f)
     }
 }
 
@@ -140,19 +148,6 @@ impl fmt::Display for Fencing {
 }
 
 impl Incident {
-    /// The failure that best explains why a resource is still not working: its latest one.
-    #[must_use]
-    pub fn unresolved_failure(&self) -> Option<&Failure> {
-        self.failures.iter().rfind(|failure| {
-            let is_stuck =
-                |wait: &Wait| matches!(wait, Wait::Stop { resource, .. } if *resource == failure.resource);
-            let is_impaired = |it: &Problem| it.resource.as_ref() == Some(&failure.resource);
-            self.waits.iter().any(is_stuck)
-                || self.problems.iter().any(is_impaired)
-                || self.unavailable().any(|id| id == failure.resource)
-        })
-    }
-
     /// The whole record as plain text that is also valid Markdown. `entries` are those given to [`locate`](super::locate), and `time`
     /// formats a Unix time in ms.
     #[must_use]
@@ -160,9 +155,12 @@ impl Incident {
         let brief = self.brief(now_ms);
         let mut facts = vec![
             format!("Impact: {}", brief.impact),
-            format!("Trigger: {}", brief.cause),
+            format!("Trigger: {}", self.first_fault()),
             format!("Outcome: {}", brief.place),
         ];
+        if self.is_open() {
+            facts.extend(self.present_causes().iter().map(|cause| format!("Present cause: {cause}")));
+        }
         facts.extend(brief.next.map(|step| format!("Next: {step}")));
         facts.push(format!("Detected: {}", time(self.began_ms)));
         if self.state == State::Resolved {

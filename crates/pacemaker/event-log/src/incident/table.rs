@@ -7,14 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{Incident, Severity};
-use crate::health::{Level, Origin, Problem, Reason};
+use crate::health::{Level, Problem, Reason};
 use crate::history::OPEN;
 use crate::notification::Attempt;
 
 /// The most incidents that are kept. Open ones are never dropped.
 pub const ROWS_MAX: usize = 1_000;
-/// After this many faults of one incident, further ones cause no message.
-const TOLD_MAX: usize = 100;
 
 /// What a problem is about.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -70,9 +68,9 @@ pub struct Delivery {
     pub failures: u32,
     /// The severity of the last message that arrived.
     pub sent: Option<Severity>,
-    /// The [faults](Row::faults) in the messages so far; `None` if an earlier release has sent them, or if the alert has ended.
+    /// The [advice](Row::advice) of that message; `None` if an earlier release has sent it, or if the alert has ended.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub told: Option<BTreeSet<String>>,
+    pub advice: Option<BTreeSet<String>>,
 }
 
 impl Delivery {
@@ -89,19 +87,18 @@ impl Delivery {
         self.failures = 0;
     }
 
-    /// Notes the faults of a message that has arrived.
-    pub fn record_faults(&mut self, faults: &BTreeSet<String>) {
-        if self.sent == Some(Severity::Info) {
-            self.told = None;
-        } else {
-            self.told.get_or_insert_default().extend(faults.iter().cloned());
-        }
+    /// Notes the advice of a message that has arrived.
+    pub fn record_advice(&mut self, advice: &BTreeSet<String>) {
+        self.advice = (self.sent > Some(Severity::Info)).then(|| advice.clone());
     }
 
-    /// Whether the row has a fault that no message has mentioned.
+    /// Whether there is something to do, and the last message has advised something else.
     #[must_use]
     pub fn is_outdated(&self, row: &Row) -> bool {
-        self.told.as_ref().is_some_and(|told| told.len() < TOLD_MAX && !row.faults().is_subset(told))
+        self.advice.as_ref().is_some_and(|sent| {
+            let advice = row.advice();
+            !advice.is_empty() && advice != *sent
+        })
     }
 }
 
@@ -146,24 +143,10 @@ impl Row {
         self.deliveries.values().any(|delivery| delivery.sent.is_some())
     }
 
-    /// Keys for the faults that need a repair of their own, and so deserve a message even if the severity stays the same.
+    /// A short id for each remedy. It is empty while the cluster is working on all problems itself.
     #[must_use]
-    pub fn faults(&self) -> BTreeSet<String> {
-        let incident = &self.incident;
-        let failed = incident.fencing.iter().filter(|it| it.fenced_by.is_none() && it.failed_attempts > 0);
-        let mut keys: BTreeSet<String> = failed.map(|it| format!("fencing {}", it.node)).collect();
-
-        let stuck =
-            incident.failed_recovery().filter(|it| incident.unavailable().any(|id| id == it.resource));
-        keys.extend(stuck.map(|it| format!("recovery {}", it.resource)));
-
-        // During an outage, lesser faults wait for the message that the services work again.
-        if incident.severity() == Severity::Warning {
-            keys.extend(
-                incident.problems.iter().filter(|it| it.origin == Origin::Fault).filter_map(fault_key),
-            );
-        }
-        keys
+    pub fn advice(&self) -> BTreeSet<String> {
+        self.incident.remedies().into_iter().map(crate::short_id).collect()
     }
 
     /// Equal for two copies that need no merging.
@@ -195,25 +178,6 @@ impl Row {
     }
 }
 
-/// It omits figures and texts, which change while a fault lasts. `None` for a problem that usually follows from another.
-fn fault_key(problem: &Problem) -> Option<String> {
-    let resource = problem.resource.as_deref().unwrap_or_default();
-    let node = problem.node.as_deref().unwrap_or_default();
-    Some(match &problem.reason {
-        Reason::CheckFailed { since_ms: Some(_) } => format!("check {resource} {node}"),
-        Reason::CheckFailed { since_ms: None } => format!("network {resource} {node}"),
-        Reason::MissingInstances { .. } | Reason::NoFailover | Reason::FailureIgnored if !node.is_empty() => {
-            format!("operation {resource} {node}")
-        }
-        Reason::Flapping { .. } => format!("flapping {resource}"),
-        Reason::FenceDeviceFailed => format!("device {resource}"),
-        Reason::NodeUnhealthy => format!("health {node}"),
-        Reason::DiskFull { path } => format!("disk {node} {path}"),
-        Reason::LinkDown { link, .. } => format!("link {link}"),
-        _ => return None,
-    })
-}
-
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Table {
@@ -221,6 +185,9 @@ pub struct Table {
     pub rows: Vec<Row>,
     /// The latest attempt for each target, with its Unix time in ms.
     pub attempts: BTreeMap<String, (i64, Attempt)>,
+    /// The targets whose rate limit is holding a message back, as far as this node knows.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub rate_limited: BTreeSet<String>,
 }
 
 impl Table {
@@ -269,6 +236,10 @@ impl Table {
         let (mut rows, ended): (Vec<_>, Vec<_>) = self.rows.iter().partition(|row| row.incident.is_open());
         let resolved = ended.into_iter().filter(|row| row.incident.state == super::State::Resolved);
         rows.extend(super::latest(resolved.collect(), |row: &&Row| &row.incident, now_ms));
-        Table { rows: rows.into_iter().cloned().collect(), attempts: self.attempts.clone() }
+        Table {
+            rows: rows.into_iter().cloned().collect(),
+            attempts: self.attempts.clone(),
+            rate_limited: self.rate_limited.clone(),
+        }
     }
 }

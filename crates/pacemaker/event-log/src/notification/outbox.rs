@@ -3,7 +3,7 @@
 //! The nodes take turns: the number of failed attempts, which all of them know, selects the next sender.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ use crate::incident::{Incident, Severity, State};
 
 /// How long an incident may develop before its first message.
 const DELAY_MS: u64 = 2_500;
-/// How long a lower severity or a further fault must last before an open incident is sent again.
+/// How long another severity or remedy must last before an open incident is sent again.
 const UPDATE_MS: u64 = 5_000;
 /// The pauses after all nodes have failed. The last one is repeated.
 const RETRY_MS: [u64; 4] = [5_000, 15_000, 30_000, 120_000];
@@ -64,11 +64,33 @@ pub struct Turn {
     pub nodes: usize,
 }
 
+/// What an incident's next message is about. Its pause begins anew when this changes.
+#[derive(Debug, PartialEq, Eq)]
+struct News {
+    delivery: Delivery,
+    /// Only for a repeated alert, because the first one and a retry must not wait for an incident to settle.
+    severity: Option<Severity>,
+    /// Only if the severity is the same as before, so that changing remedies cannot hold back a new severity.
+    advice: Option<BTreeSet<String>>,
+}
+
+impl News {
+    fn of(row: &Row, delivery: &Delivery, severity: Severity) -> News {
+        let is_repeat = delivery.sent.is_some() && delivery.failures == 0;
+        News {
+            delivery: delivery.clone(),
+            severity: is_repeat.then_some(severity),
+            advice: (is_repeat && delivery.sent == Some(severity)).then(|| row.advice()),
+        }
+    }
+}
+
 /// The timers of one target on one node.
 #[derive(Debug, Default)]
 pub struct Outbox {
-    /// For each incident that needs a message: its delivery, and since when that is unchanged.
-    waiting: BTreeMap<String, (Delivery, u64)>,
+    /// For each incident that needs a message: its news, and since when that is unchanged.
+    waiting: BTreeMap<String, (News, u64)>,
+    is_rate_limited: bool,
     /// When the messages so far would have ended at the steady rate.
     drained_ms: u64,
     /// The same for the critical messages alone, which the others must not delay.
@@ -114,13 +136,16 @@ impl Outbox {
     pub fn next(&mut self, target: &Target, rows: &[&Row], turn: Turn, now_ms: u64) -> Option<Due> {
         let mut before = std::mem::take(&mut self.waiting);
         let mut ready = Vec::new();
+        self.is_rate_limited = false;
         for row in rows {
             let incident = &row.incident;
             let Some(delivery) = row.deliveries.get(&target.id) else { continue };
             let Some(severity) = outstanding(row, delivery, target) else { continue };
-            let known = before.remove(&incident.id).filter(|(old, _)| old == delivery);
+            let news = News::of(row, delivery, severity);
+            let known = before.remove(&incident.id).filter(|(old, _)| *old == news);
             let since_ms = known.map_or(now_ms, |(_, since_ms)| since_ms);
-            self.waiting.insert(incident.id.clone(), (delivery.clone(), since_ms));
+            self.waiting.insert(incident.id.clone(), (news, since_ms));
+            self.is_rate_limited |= self.exceeds_rate(target, severity, now_ms);
 
             if pause_ms(incident, delivery, turn).is_some_and(|pause_ms| now_ms >= since_ms + pause_ms) {
                 ready.push((severity, delivery.sent.is_none(), *row));
@@ -130,11 +155,7 @@ impl Outbox {
         ready.sort_by_key(|(severity, is_new, _)| (Reverse(*severity), *is_new));
         let (&(severity, is_new, row), rest) = ready.split_first()?;
 
-        let drained_ms =
-            if severity == Severity::Critical { self.critical_drained_ms } else { self.drained_ms };
-        let per_hour = messages_per_hour(target);
-        let credit_ms = (BURST.min(per_hour) - 1) * (HOUR_MS / per_hour);
-        if now_ms < self.not_before_ms || now_ms + credit_ms < drained_ms {
+        if now_ms < self.not_before_ms || self.exceeds_rate(target, severity, now_ms) {
             return None;
         }
 
@@ -144,6 +165,20 @@ impl Outbox {
             due.merged = rest.iter().take(MERGED_MAX).map(|(_, _, row)| (*row).clone()).collect();
         }
         Some(due)
+    }
+
+    /// Whether the rate limit was holding a message back at the last call of [`Outbox::next`].
+    #[must_use]
+    pub fn is_rate_limited(&self) -> bool {
+        self.is_rate_limited
+    }
+
+    fn exceeds_rate(&self, target: &Target, severity: Severity, now_ms: u64) -> bool {
+        let drained_ms =
+            if severity == Severity::Critical { self.critical_drained_ms } else { self.drained_ms };
+        let per_hour = messages_per_hour(target);
+        let credit_ms = (BURST.min(per_hour) - 1) * (HOUR_MS / per_hour);
+        now_ms + credit_ms < drained_ms
     }
 }
 

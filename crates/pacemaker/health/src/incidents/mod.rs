@@ -145,7 +145,7 @@ impl Roles {
 struct Recipient {
     target: Target,
     outbox: Outbox,
-    /// The faults in the message that this node is delivering.
+    /// The advice in the message that this node is delivering.
     sending: Option<BTreeSet<String>>,
 }
 
@@ -418,7 +418,7 @@ impl Incidents {
     pub fn handle_attempt(&mut self, now: Now, mut attempt: Attempt) {
         self.set_time(now);
         let recipient = self.recipients.iter_mut().find(|it| it.target.id == attempt.target);
-        let faults = recipient.and_then(|it| it.sending.take()).unwrap_or_default();
+        let advice = recipient.and_then(|it| it.sending.take()).unwrap_or_default();
 
         let mut rows = Vec::new();
         for id in std::iter::once(&attempt.incident).chain(&attempt.merged) {
@@ -426,7 +426,7 @@ impl Incidents {
                 let delivery = row.deliveries.entry(attempt.target.clone()).or_default();
                 delivery.record(&attempt);
                 if attempt.failure.is_none() {
-                    delivery.record_faults(&faults);
+                    delivery.record_advice(&advice);
                 }
                 rows.push(row.clone());
             }
@@ -464,6 +464,7 @@ impl Incidents {
             self.events.retain(|entry| now.wall_ms.saturating_sub(entry.at_ms) < EVENT_AGE_MAX_MS);
         }
         self.deliver();
+        self.note_rate_limits();
     }
 
     fn set_time(&mut self, now: Now) {
@@ -664,10 +665,17 @@ impl Incidents {
 
         for recipient in self.recipients.iter_mut().filter(|it| it.sending.is_none()) {
             if let Some(due) = recipient.outbox.next(&recipient.target, &rows, turn, now_ms) {
-                recipient.sending = Some(due.row.faults());
+                recipient.sending = Some(due.row.advice());
                 self.outputs.push_back(Output::Deliver(Box::new(due)));
             }
         }
+    }
+
+    fn note_rate_limits(&mut self) {
+        let limited = self.recipients.iter().filter(|it| it.outbox.is_rate_limited());
+        let ids: BTreeSet<String> = limited.map(|it| it.target.id.clone()).collect();
+        self.has_changed |= ids != self.table.rate_limited;
+        self.table.rate_limited = ids;
     }
 }
 

@@ -51,14 +51,10 @@ fn a_failed_probe_is_an_incident_only_if_it_interrupts_the_service() {
 }
 
 #[test]
-fn a_recovery_that_fails_after_the_alert_is_sent_once_and_named_at_the_end() {
+fn a_recovery_that_fails_after_the_alert_is_named_at_the_end() {
     let mut dc = Dc::new(Options::default());
     dc.note(operation("a", "monitor", "n1", Some("dead")));
     assert_eq!(dc.run(&down(), 10), [Critical]);
-
-    dc.note(operation("a", "start", "n1", Some("no login")));
-    assert_eq!(dc.run(&down(), 10), [Critical]);
-    dc.assert_report_has(&["start of a failed on n1: no login"]);
 
     dc.note(operation("a", "start", "n2", Some("no login")));
     assert_eq!(dc.run(&down(), 10), []);
@@ -117,7 +113,7 @@ fn an_outage_names_the_failed_fencing_of_a_node_that_was_lost_before() {
     blocked.problems.iter_mut().find(|it| it.is_missing_node()).unwrap().reason = crate::Reason::NodeUnclean;
     dc.incidents.handle_health(dc.now, Some(blocked));
     assert_eq!(dc.wait(10), [Critical]);
-    assert!(dc.last_news().contains("fencing of n2 failed: jammed"));
+    dc.assert_report_has(&["Present cause: fencing of n2 failed: jammed"]);
 
     dc.note(fenced(None));
     assert_eq!(dc.run(&pair(ALONE), 10), [Info]);
@@ -180,7 +176,7 @@ fn a_fencing_during_standby_does_not_explain_a_later_loss() {
 
     dc.note(loss());
     assert_eq!(dc.run(&pair(ALONE), 5), [Warning]);
-    assert_eq!(dc.sent[0].row.incident.brief(0).cause.english, "node n2 was lost");
+    assert_eq!(dc.sent[0].row.incident.first_fault().english, "node n2 was lost");
 }
 
 #[test]

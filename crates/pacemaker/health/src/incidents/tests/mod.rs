@@ -1,6 +1,7 @@
 mod causes;
 mod merging;
 mod paging;
+mod repeats;
 
 use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
@@ -87,10 +88,11 @@ impl Dc {
         self.incidents.handle_event(self.now, entry);
     }
 
-    /// The impact, the cause and the place in the last message.
+    /// The impact, the first fault and the place of the incident in the last message.
     fn last_news(&self) -> String {
-        let brief = self.sent.last().unwrap().row.incident.brief(self.now.wall_ms);
-        format!("{} | {} | {}", brief.impact, brief.cause, brief.place)
+        let incident = &self.sent.last().unwrap().row.incident;
+        let brief = incident.brief(self.now.wall_ms);
+        format!("{} | {} | {}", brief.impact, incident.first_fault(), brief.place)
     }
 
     #[track_caller]
@@ -243,7 +245,7 @@ fn a_lost_node_in_maintenance_is_the_trigger_of_the_outage_that_it_causes() {
 
     dc.note(loss_of_holder());
     dc.run(&withdrawn(ALONE), 10);
-    assert_eq!(dc.sent[0].row.incident.brief(0).cause.english, "node n2 was lost");
+    assert_eq!(dc.sent[0].row.incident.first_fault().english, "node n2 was lost");
 }
 
 #[test]
@@ -436,23 +438,6 @@ fn a_move_whose_target_is_lost_with_the_keeper_is_an_outage() {
 }
 
 #[test]
-fn fencing_that_fails_after_the_first_message_is_sent_once() {
-    let mut dc = Dc::new(Options::default());
-    dc.note(loss());
-    assert_eq!(dc.run(&pair(ALONE), 10), [Warning]);
-
-    for expected in [&[Warning][..], &[]] {
-        let failure = Some("no route".into());
-        dc.note(Entry::new(
-            0,
-            Event::Fenced { node: "n2".into(), action: "reboot".into(), by: "n1".into(), failure },
-        ));
-        assert_eq!(dc.run(&pair(ALONE), 10), expected);
-        dc.hand_over();
-    }
-}
-
-#[test]
 fn an_outage_names_its_failure_even_if_an_older_warning_has_that_node() {
     let mut dc = Dc::new(Options::default());
     dc.note(loss());
@@ -622,17 +607,6 @@ fn a_dead_remote_node_without_services_is_a_warning() {
 }
 
 #[test]
-fn a_warning_that_has_become_a_failed_check_is_named_once() {
-    let check = |since_ms| {
-        crate::Problem::new(crate::Level::Degraded, crate::Reason::CheckFailed { since_ms }).on("n1")
-    };
-    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
-    incident.cause = Some(check(None));
-    incident.problems = vec![check(Some(5)), check(Some(5)).on("n2")];
-    assert!(incident.brief(0).place.english.ends_with("failed on n2"));
-}
-
-#[test]
 fn an_incident_includes_the_failback_unless_that_hangs() {
     for (start_s, meanwhile, downtime_ms) in [(6, &[][..], 8_000), (40, &[Info, Critical], 40_000)] {
         let mut dc = Dc::new(Options::default());
@@ -695,8 +669,9 @@ fn a_slow_move_names_the_operation_in_progress() {
 
     let mut dc = Dc::new(Options::default());
     assert_eq!(dc.run(&stopping, 40), [Critical]);
-    assert_eq!(dc.last_news().matches("stop of fs in progress on n1").count(), 1, "{}", dc.last_news());
-    assert!(!dc.last_news().contains("being started"));
+    let cause = dc.sent[0].row.incident.brief(0).cause.english;
+    assert_eq!(cause.matches("stop of fs in progress on n1").count(), 1, "{cause}");
+    assert!(!cause.contains("being started"));
 }
 
 #[test]

@@ -1,3 +1,5 @@
+mod blocks;
+
 use super::*;
 
 const CIB: &str = "<cib crm_feature_set='3.16.1' admin_epoch='0' epoch='12' num_updates='3' have-quorum='1' dc-uuid='1' \

@@ -1,0 +1,107 @@
+//! What is known of a node that is missing: whether, when and why it was fenced, and how it returns.
+
+use base::iso8601::Zone;
+use base::{Text, text};
+use event_log::incident::{FenceCause, Trigger};
+use health::{Facts, Origin, Reason};
+use status::Remedy;
+
+use crate::{Finding, Node, NodeKind, NodeState, Snapshot};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Absence {
+    /// It has stopped answering, and is not known to have been fenced.
+    Lost,
+    /// It is to be fenced although it has not been lost.
+    FencingRequested(FenceCause),
+    Fenced {
+        by: String,
+        time: String,
+        cause: FenceCause,
+    },
+}
+
+/// Gives each missing node its [`Absence`]. One that was shut down, or has never joined, has none.
+pub(crate) fn record(snapshot: &mut Snapshot, facts: &Facts, zone: Zone) {
+    let Snapshot { nodes, health, .. } = snapshot;
+    for node in nodes.iter_mut().filter(|it| !it.state.is_there()) {
+        let mut problems = health.problems.iter().chain(&health.accepted);
+        let is_lost = facts.is_lost(&node.name)
+            || problems.any(|it| {
+                it.reason == Reason::NodeOffline
+                    && it.node.as_ref() == Some(&node.name)
+                    && it.origin == Origin::Fault
+                    && it.detail.is_none()
+            });
+
+        let fencing = facts.fencing_of(&node.name);
+        let cause = fencing.map_or(FenceCause::Unknown, |it| it.cause.clone());
+        node.absence = match fencing.and_then(|it| it.success.as_ref()) {
+            Some(success) if node.state == NodeState::Offline => Some(Absence::Fenced {
+                by: success.by.clone(),
+                time: zone.time(success.at_ms.div_euclid(1_000)).zoned_text(),
+                cause,
+            }),
+            _ if is_lost => Some(Absence::Lost),
+            _ if fencing.is_some() && node.state == NodeState::Lost => Some(Absence::FencingRequested(cause)),
+            _ => None,
+        };
+    }
+}
+
+/// Why a node is missing.
+pub(crate) fn describe(snapshot: &Snapshot, name: &str) -> Option<Text> {
+    let node = snapshot.node(name)?;
+    Some(match node.absence.as_ref()? {
+        Absence::Fenced { by, time, cause } => text!(
+            "{name} was fenced by {by} at {time} ({cause})",
+            "{by} hizo el fencing de {name} el {time} ({cause:#})"
+        ),
+        Absence::Lost if snapshot.is_fencing_off => text!(
+            "node {name} was lost, and was not fenced because fencing is disabled",
+            "se perdió el nodo {name}, y no hubo fencing porque está deshabilitado"
+        ),
+        Absence::Lost => Trigger::NodeLost { nodes: vec![name.into()], quorum_lost: false }.describe(),
+        Absence::FencingRequested(cause) => {
+            Trigger::Fencing { node: name.into(), cause: cause.clone() }.describe()
+        }
+    })
+}
+
+pub(crate) fn remedy(snapshot: &Snapshot, name: &str) -> Remedy {
+    match snapshot.node(name).and_then(|it| it.absence.as_ref()) {
+        Some(Absence::Lost) => Remedy::RestoreNode(name.into()),
+        _ => Remedy::StartNode(name.into()),
+    }
+}
+
+/// The scheduler does not know why a node is offline. This gives all findings that need a node the same step.
+pub(crate) fn unify_remedies(snapshot: &Snapshot, findings: &mut [Finding]) {
+    for finding in findings {
+        if let Some(Remedy::StartNode(name)) = &finding.remedy {
+            finding.remedy = Some(remedy(snapshot, name));
+        }
+    }
+}
+
+/// The remedy for too few votes, if a node is missing.
+pub(crate) fn restore_votes(snapshot: &Snapshot) -> Option<Remedy> {
+    let missing: Vec<&Node> =
+        snapshot.nodes.iter().filter(|it| it.kind == NodeKind::Member && !it.state.is_there()).collect();
+    let first = &missing.first()?.name;
+
+    // A fenced node is known not to run in another partition.
+    if let Some(node) = missing.iter().find(|it| matches!(it.absence, Some(Absence::Fenced { .. }))) {
+        return Some(Remedy::StartNode(node.name.clone()));
+    }
+    if !snapshot.lacks_quorum() {
+        return Some(remedy(snapshot, first));
+    }
+
+    let names: Vec<&str> = missing.iter().map(|it| it.name.as_str()).collect();
+    let names = Text { english: names.join(" or "), spanish: names.join(" o ") };
+    Some(Remedy::Manual(text!(
+        "bring back {names}, which may still be running: check the network and the power, then pcs cluster start {first}",
+        "recupere {names:#}, que puede seguir en marcha: revise la red y la alimentación, y después pcs cluster start {first}"
+    )))
+}

@@ -1,0 +1,104 @@
+//! Adds to the findings what was observed: the failures that agents have reported, and what happened to missing nodes.
+//!
+//! The scheduler's reason for an outage may be a mere consequence, such as a promotion score. The agent's words say what to repair.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use base::{Text, text};
+use event_log::one_line;
+use health::{Origin, Problem, Reason};
+use status::Remedy;
+
+use crate::{Code, Failure, Finding, Resource, Snapshot, absences};
+
+pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
+    for node in finding.problems.iter().filter(|it| it.is_missing_node()).flat_map(|it| &it.node) {
+        finding.evidence.extend(absences::describe(snapshot, node));
+    }
+
+    let mut failures: Vec<(&str, &Failure)> = Vec::new();
+    for problem in &finding.problems {
+        let Some(resource) = problem.resource.as_ref().and_then(|id| snapshot.resource(id)) else { continue };
+        for failure in failures_behind(snapshot, problem, resource) {
+            if !failures.contains(&(&resource.id, failure)) {
+                failures.push((&resource.id, failure));
+            }
+        }
+    }
+    failures.sort_by_key(|(_, it)| Reverse(it.at_s));
+    finding.evidence.extend(failures.iter().map(|(id, failure)| describe(id, failure)));
+
+    let Some(&(id, latest)) = failures.first() else { return };
+    finding.latest_failure = Some((id.into(), latest.clone()));
+
+    // A cleanup would erase the failure for which a node is being fenced.
+    let own = failures.iter().filter(|(other, _)| *other == id).map(|(_, it)| it.node.as_str());
+    let nodes: BTreeSet<&str> = own.collect();
+    if needs_repair(finding, id) && nodes.iter().all(|node| is_there(snapshot, node)) {
+        finding.remedy = Some(repair(id, nodes));
+    }
+}
+
+pub(crate) fn describe(id: &str, failure: &Failure) -> Text {
+    let Failure { operation, node, .. } = failure;
+    let (operation, words) = match &failure.start_failure {
+        Some(words) => ("start", one_line(words)),
+        None => (operation.as_str(), one_line(&failure.text)),
+    };
+    text!(
+        "{operation} of {id} failed on {node}: {words}",
+        "la operación {operation} de {id} falló en {node}: {words}"
+    )
+}
+
+pub(crate) fn repair(id: &str, nodes: BTreeSet<&str>) -> Remedy {
+    Remedy::RepairResource { resource: id.into(), nodes: nodes.into_iter().map(String::from).collect() }
+}
+
+/// The failures that keep a resource off nodes which could otherwise run it.
+pub(crate) fn barring_failures<'a>(snapshot: &Snapshot, resource: &'a Resource) -> Vec<&'a Failure> {
+    resource.failures.iter().filter(|it| it.bars_node && is_there(snapshot, &it.node)).collect()
+}
+
+fn is_there(snapshot: &Snapshot, node: &str) -> bool {
+    snapshot.node(node).is_some_and(|it| it.state.is_there())
+}
+
+/// A failure from which the resource has recovered stays in the CIB until a cleanup, but explains no problem.
+fn failures_behind<'a>(snapshot: &Snapshot, problem: &Problem, resource: &'a Resource) -> Vec<&'a Failure> {
+    match problem.reason {
+        _ if problem.origin == Origin::Expected => Vec::new(),
+        Reason::Flapping { .. } => Vec::from_iter(resource.failures.iter().max_by_key(|it| it.at_s)),
+        Reason::NotRunning
+        | Reason::NoPrimary
+        | Reason::Unconfirmed
+        | Reason::NoFailover
+        | Reason::MissingInstances { .. }
+        | Reason::FailureIgnored
+        | Reason::FenceDeviceFailed => {
+            let mut found = barring_failures(snapshot, resource);
+            let is_named =
+                |it: &&Failure| problem.detail.is_some() && problem.node.as_ref() == Some(&it.node);
+            found.extend(resource.failures.iter().filter(is_named).max_by_key(|it| it.at_s));
+            found
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Whether the finding's own remedy is that cleanup, or would only show more about the problem.
+fn needs_repair(finding: &Finding, id: &str) -> bool {
+    match &finding.remedy {
+        _ if matches!(finding.code, Code::Fencing | Code::NoQuorum | Code::Protection) => false,
+        Some(Remedy::CleanUpResource(other)) => other == id,
+        Some(
+            Remedy::ExplainResource(_)
+            | Remedy::ShowPromotionScores
+            | Remedy::ShowAttributes
+            | Remedy::ShowConstraints,
+        )
+        | None => finding.problems.iter().any(|it| it.origin == Origin::Fault),
+        Some(_) => false,
+    }
+}

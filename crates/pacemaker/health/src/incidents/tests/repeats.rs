@@ -1,0 +1,77 @@
+//! Tests of when an open alert is sent again, and of what it then says.
+
+use super::*;
+use crate::{Level, Problem, Reason};
+
+/// Lets the check of the service fail on these nodes. Returns the severities of the messages in that time.
+fn fail_checks(dc: &mut Dc, nodes: &[&str], seconds: u32) -> Vec<Severity> {
+    let mut health = health(&pair(HEALTHY), &[]);
+    for node in nodes {
+        health.problems.push(Problem {
+            resource: Some("a".into()),
+            detail: Some(format!("refused at {}", dc.now.monotonic_ms)),
+            remedy: Some(format!("repair {node}")),
+            ..Problem::new(Level::Degraded, Reason::CheckFailed { since_ms: Some(0) }).on(node)
+        });
+    }
+    dc.incidents.handle_health(dc.now, Some(health));
+    dc.wait(seconds)
+}
+
+#[test]
+fn an_alert_follows_its_remedies_and_forgets_a_repaired_fault() {
+    let mut dc = Dc::new(Options::default());
+    assert_eq!(fail_checks(&mut dc, &["n2"], 20), [Warning]);
+    assert_eq!(fail_checks(&mut dc, &["n2"], 20), [], "only the words of the check have changed");
+    assert_eq!(fail_checks(&mut dc, &["n2", "n3"], 20), [Warning]);
+
+    dc.hand_over();
+    assert_eq!(fail_checks(&mut dc, &["n3"], 20), [Warning]);
+    let incident = &dc.sent[2].row.incident;
+    let alert = format!("{} {:?}", incident.subject("WARNING shop", 0), incident.brief(0));
+    assert!(alert.contains("failed on n3") && !alert.contains("n2"), "{alert}");
+
+    assert_eq!(fail_checks(&mut dc, &[], 20), [Info]);
+    assert!(dc.sent[3].row.incident.brief(0).cause.english.contains("failed on n2"));
+}
+
+#[test]
+fn a_remedy_that_has_not_settled_is_not_sent() {
+    let mut dc = Dc::new(Options::default());
+    fail_checks(&mut dc, &["n2"], 20);
+    for node in ["n3", "n4", "n3", "n4", "n2"] {
+        assert_eq!(fail_checks(&mut dc, &[node], 3), []);
+    }
+    assert_eq!(dc.wait(20), []);
+}
+
+#[test]
+fn a_page_that_says_to_wait_is_followed_by_one_with_the_repair() {
+    let mut dc = Dc::new(Options { is_critical_only: true, ..Options::default() });
+    dc.note(operation("a", "monitor", "n1", Some("dead")));
+
+    let starting = pair(["", ""]);
+    let story =
+        [(&starting, "wait", &[Critical][..]), (&down(), "repair", &[Critical]), (&starting, "wait", &[])];
+    for (cib, remedy, expected) in story {
+        let mut health = health(cib, &dc.log);
+        health.problems[0].remedy = Some(remedy.into());
+        dc.incidents.handle_health(dc.now, Some(health));
+        assert_eq!(dc.wait(20), expected, "{remedy}");
+    }
+    assert_eq!(dc.sent[1].row.incident.brief(0).next.unwrap(), "repair");
+}
+
+#[test]
+fn the_table_tells_while_the_rate_limit_holds_a_message_back() {
+    let mut dc = Dc::new(Options { rate_limit: Some(1), ..Options::default() });
+    let is_limited = |dc: &Dc| dc.incidents.table().current(0).rate_limited.contains("t");
+    assert_eq!(fail_checks(&mut dc, &["n2"], 20), [Warning]);
+    assert!(!is_limited(&dc));
+
+    assert_eq!(fail_checks(&mut dc, &[], 20), []);
+    assert!(is_limited(&dc));
+
+    assert_eq!(dc.wait(3_600), [Info]);
+    assert!(!is_limited(&dc));
+}
