@@ -138,7 +138,17 @@ impl Snapshot {
             return Some(Topic { is_remark: true, ..Topic::new(Severity::Notice, title) });
         }
 
+        // That the remaining votes are few is a consequence of an absent node, and not one of its causes.
+        let risks_quorum = findings.extract_if(1.., |it| it.code == Code::LastVote).count() > 0;
         let outage = self.outage(&findings);
+        let mut title = outage.clone().unwrap_or_else(|| self.with_dependents(first));
+        if risks_quorum {
+            title = text!(
+                "{title}; the loss of another node would cost quorum",
+                "{title:#}; la pérdida de otro nodo costaría el quórum"
+            );
+        }
+
         let lead = findings.iter().copied().find(|it| it.remedy.is_some() || it.last_resort.is_some());
         let failures = findings.iter().filter_map(|it| it.latest_failure.as_ref());
         let incidents =
@@ -146,7 +156,7 @@ impl Snapshot {
         Some(Topic {
             severity: findings.iter().map(|it| it.severity).max()?,
             causes: self.causes(&findings, outage.is_some()),
-            title: outage.unwrap_or_else(|| self.with_dependents(first)),
+            title,
             failure: failures.max_by_key(|(_, it)| it.at_s).map(|(id, failure)| (id.as_str(), failure)),
             remedy: lead.and_then(|it| it.remedy.clone()).filter(|it| *it != causes::wait()),
             lead: lead.or(Some(first)),

@@ -178,9 +178,8 @@ fn an_absent_node_is_one_block_that_says_whether_it_was_fenced() {
     });
     let fenced = json!({"event": "fenced", "node": "n3", "action": "reboot", "by": "n1"});
     let expected = [
-        "node n3 is offline",
+        "node n3 is offline; the loss of another node would cost quorum",
         "n3 was fenced by n1 at 1970-01-01 00:01:00Z (reason: it has left the cluster)",
-        "the loss of one node would cost quorum",
         "pcs cluster start n3",
     ];
     assert_eq!(after(&[lost.clone(), decided.clone(), fenced.clone()]), [expected]);
@@ -189,7 +188,7 @@ fn an_absent_node_is_one_block_that_says_whether_it_was_fenced() {
     let [block] = &after(&[lost.clone(), decided, fenced, rejoined, lost])[..] else {
         panic!("expected one block")
     };
-    assert!(block[1].contains("was not fenced") && block[3].contains("check its power"), "{block:?}");
+    assert!(block[1].contains("was not fenced") && block[2].contains("check its power"), "{block:?}");
 }
 
 #[test]
