@@ -330,7 +330,7 @@ impl<'a, 't> Assessment<'a, 't> {
         let Some(failure) = self.failures.get(service.id) else { return problem };
 
         let record = self.state.record(*failure);
-        if problem.reason == Reason::NotRunning && was_recovered(record) {
+        if matches!(problem.reason, Reason::NotRunning | Reason::NoPrimary) && was_recovered(record) {
             return problem;
         }
 
@@ -440,6 +440,13 @@ impl<'a, 't> Assessment<'a, 't> {
             |name| state.config.node_named(name).is_some_and(|it| crate::is_in_standby(state.node_state(it)));
         let mut stops = PlannedStop::all(&state.config.cib, state.config.settings.now_s);
         let top = state.resource(state.config.top(service.first())).configured_id();
+        let group = state
+            .config
+            .lineage(service.first())
+            .map(|it| state.resource(it))
+            .find(|it| it.as_group().is_some());
+        let group = group.map(|it| it.configured_id().to_string());
+
         let failover = self.failover(service, problems);
         let place = Place {
             nodes,
@@ -447,6 +454,9 @@ impl<'a, 't> Assessment<'a, 't> {
             may_run_elsewhere: false,
             has_spare: matches!(failover, Failover::To(_)),
             is_contested: self.checks.contested.contains(service.id),
+            is_kept: self.checks.failing_everywhere.contains(service.id)
+                && problems.iter().any(|it| it.is_failed_check() && it.level == Level::Down),
+            group,
         };
         Primitive {
             place,
@@ -457,8 +467,6 @@ impl<'a, 't> Assessment<'a, 't> {
             is_fence_device: resource.is_fence_device,
             is_promotable,
             failover,
-            is_kept: self.checks.failing_everywhere.contains(service.id)
-                && problems.iter().any(|it| it.is_failed_check() && it.level == Level::Down),
             is_changing: self.is_planned(service, service.serving_role()),
             is_excused: (service.is_unmonitored() && self.loss_in_maintenance(service).is_none())
                 || stops.any(|it| it.resource == service.id && is_in_standby(it.node)),

@@ -4,13 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::{Text, text};
 
-use super::brief::with_verb;
 use super::{Bound, Incident, State, Trigger, Wait};
 use crate::health::{Level, Problem, Reason};
 use crate::history::{Outage, downtimes_ms, duration};
 
 /// Downtimes that differ by less than this are given as one.
 const ALIKE_MS: u64 = 500;
+
+/// What is known of addresses that stay in place. Their clients may well be served.
+#[must_use]
+pub fn failing_everywhere(names: &Text) -> Text {
+    text!("the check of {names} fails on all nodes", "la comprobación de {names:#} falla en todos los nodos")
+}
 
 impl Incident {
     pub(super) fn impact(&self, now_ms: i64) -> Text {
@@ -21,8 +26,11 @@ impl Incident {
             return duplicate.summary();
         }
 
-        // After a later outage, the first downtime is no longer the news.
-        let is_outdated = !self.problems.is_empty() && self.concurrent_outage.is_some();
+        // The downtime is no longer the news after a later outage, or once only other nodes have faults.
+        let has_caused_it =
+            |it: &Problem| self.outages.iter().any(|own| it.node.as_ref() == Some(&own.from_node));
+        let is_outdated = !self.problems.is_empty()
+            && (self.concurrent_outage.is_some() || !self.problems.iter().any(has_caused_it));
         if let Some(downtime) = self.downtime(now_ms).filter(|_| !is_outdated) {
             return downtime;
         }
@@ -45,28 +53,21 @@ impl Incident {
             return Some(text!("services may be down", "los servicios pueden estar caídos"));
         }
 
-        let ongoing = |is_kept: bool| {
-            let outages = self.outages.iter().filter(|it| it.is_ongoing() && it.is_address_kept == is_kept);
-            Vec::from_iter(outages.map(|it| it.resource.as_str()).collect::<BTreeSet<_>>())
-        };
-        let down = ongoing(false);
+        let unavailable: BTreeSet<&str> = self.unavailable().collect();
+        let (failing, down): (Vec<_>, Vec<_>) =
+            unavailable.into_iter().partition(|id| self.places.get(*id).is_some_and(|it| it.is_kept));
         let is_out_of_sight = |id: &&str| self.places.get(*id).is_some_and(|it| it.may_run_elsewhere);
         if !down.is_empty() && (self.may_be_split() || down.iter().all(is_out_of_sight)) {
             let names = Text::list(&down);
             return Some(text!("{names} may be down", "{names:#} quizá sin servicio"));
         }
         if !down.is_empty() {
-            let down = with_verb(&down, "is", "are");
+            let down = self.with_verb(&down, "is", "are");
             return Some(text!("{down} down", "{down:#} sin servicio"));
         }
 
-        let failing = ongoing(true);
         if !failing.is_empty() {
-            let names = Text::list(&failing);
-            return Some(text!(
-                "the check of {names} fails on all nodes",
-                "la comprobación de {names:#} falla en todos los nodos"
-            ));
+            return Some(failing_everywhere(&Text::list(&failing)));
         }
 
         if let Some(problem) = self.problems.iter().find(|it| it.level > Level::Degraded) {
@@ -140,7 +141,7 @@ impl Incident {
             bound => bound,
         };
 
-        let names = with_verb(&Vec::from_iter(totals_ms.keys()), "was", "were");
+        let names = self.with_verb(&Vec::from_iter(totals_ms.keys()), "was", "were");
         let time = bound.qualify(*longest_ms);
         Some(text!("{names} down for {time}", "{names:#} sin servicio durante {time:#}"))
     }

@@ -5,6 +5,7 @@
 mod brief;
 mod impact;
 pub mod legacy;
+mod present;
 mod report;
 pub mod table;
 mod timeline;
@@ -13,7 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-pub use brief::Brief;
+pub use brief::{Brief, name_services};
+pub use impact::failing_everywhere;
 pub use timeline::locate;
 
 use crate::decision::Action;
@@ -96,6 +98,12 @@ pub struct Place {
     /// Another host answers for the address too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_contested: bool,
+    /// The address stays in place, because its check fails on all nodes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_kept: bool,
+    /// The id of the group of which it is a member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -222,7 +222,7 @@ impl Outages {
                 && matches!(it.reason, Reason::NotRunning | Reason::Unconfirmed | Reason::Pinned)
         });
 
-        let is_kept = health.primitives.get(id).is_some_and(|it| it.is_kept);
+        let is_kept = health.primitives.get(id).is_some_and(|it| it.place.is_kept);
         outage.is_address_kept = (outage.is_address_kept || is_kept) && !*is_confirmed;
     }
 

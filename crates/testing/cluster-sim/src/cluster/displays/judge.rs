@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use base::NodeId;
-use base::iso8601::Zone;
 use event_log::incident::Severity;
 use event_log::notification::Due;
 use health::{Level, Reason};
@@ -47,13 +46,9 @@ impl Cluster {
     pub(super) fn status(&self, id: NodeId) -> Result<Status, String> {
         let snapshot = self.snapshot(id).ok_or("no status")?;
         let mut blocks = Vec::new();
-        for topic in snapshot.digest(self.wall_s(id) * 1_000, Zone::Fixed(0)) {
-            if topic.incident.is_some_and(|it| !it.is_open()) {
-                continue;
-            }
+        for topic in snapshot.digest() {
             let mut lines = vec![topic.title.to_string()];
-            lines.extend(topic.cause.as_ref().map(ToString::to_string));
-            lines.extend(topic.details.iter().map(ToString::to_string));
+            lines.extend(topic.causes.iter().map(ToString::to_string));
             blocks.push(Block { text: lines.join(" | "), next: topic.remedy.map(|it| it.to_string()) });
         }
 
