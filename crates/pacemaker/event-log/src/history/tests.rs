@@ -202,7 +202,13 @@ fn separate_failures_are_separate_failovers() {
     let found: Vec<_> = history
         .failovers
         .iter()
-        .map(|one| (one.steps.len(), one.is_recovered(), one.downtime_ms(100_000)))
+        .map(|one| {
+            (
+                one.steps.len(),
+                one.is_recovered(),
+                downtimes_ms(&one.outages, 100_000).into_values().max().unwrap_or(0),
+            )
+        })
         .collect();
     assert_eq!(found, [(3, true, 200), (4, false, 91_000)]);
     let figures = &history.summary(ALL).resources[0];

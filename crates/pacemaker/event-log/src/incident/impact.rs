@@ -26,11 +26,10 @@ impl Incident {
             return duplicate.summary();
         }
 
-        // The downtime is no longer the news after a later outage, or once only other nodes have faults.
-        let has_caused_it =
-            |it: &Problem| self.outages.iter().any(|own| it.node.as_ref() == Some(&own.from_node));
+        // The downtime is no longer the news after a later outage, or once its cause has been repaired.
         let is_outdated = !self.problems.is_empty()
-            && (self.concurrent_outage.is_some() || !self.problems.iter().any(has_caused_it));
+            && (self.concurrent_outage.is_some()
+                || !self.problems.iter().any(|it| self.has_caused_outage(it)));
         if let Some(downtime) = self.downtime(now_ms).filter(|_| !is_outdated) {
             return downtime;
         }
@@ -45,6 +44,12 @@ impl Incident {
             }
             None => text!("no downtime was observed", "no se observó inactividad"),
         }
+    }
+
+    fn has_caused_outage(&self, problem: &Problem) -> bool {
+        let Some(node) = &problem.node else { return false };
+        self.outages.iter().any(|it| it.from_node == *node)
+            || matches!(&self.trigger, Trigger::NodeLost { nodes, .. } if nodes.contains(node))
     }
 
     /// What affects the clients now, or may do so.

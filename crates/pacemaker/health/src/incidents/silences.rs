@@ -86,18 +86,18 @@ fn covers_risk(health: &Health, key: &Key) -> bool {
     }
 }
 
+/// The health omits the lesser faults of a service that does not run, which is no repair.
 fn is_faulty(health: &Health, (resource, node): &Site) -> bool {
-    health.problems.iter().chain(&health.accepted).any(|it| it.resource == *resource && it.node == *node)
+    let is_idle = |id: &String| health.is_unsettled(id) || health.services.get(id) == Some(&Level::Stopped);
+    let mut problems = health.problems.iter().chain(&health.accepted);
+    problems.any(|it| it.resource == *resource && it.node == *node) || resource.as_ref().is_some_and(is_idle)
 }
 
-/// The health omits the lesser faults of a service that is down, and those on a node that is away or out of use.
+/// The health has no faults of a node that is away, or of the services on one that is out of use.
 fn is_out_of_sight(health: &Health, (resource, node): &Site) -> bool {
-    let is_away = |node: &String| {
-        let mut problems = health.problems.iter().chain(&health.accepted);
-        problems.any(|it| it.is_missing_node() && it.node.as_ref() == Some(node))
-            || health.leaving_nodes.contains(node)
-            || (resource.is_some() && health.withdrawn_nodes.contains(node))
-    };
-    let is_idle = |id: &String| health.is_unsettled(id) || health.services.get(id) == Some(&Level::Stopped);
-    node.as_ref().is_some_and(is_away) || resource.as_ref().is_some_and(is_idle)
+    let Some(name) = node else { return false };
+    let mut problems = health.problems.iter().chain(&health.accepted);
+    problems.any(|it| it.is_missing_node() && it.node == *node)
+        || health.leaving_nodes.contains(name)
+        || (resource.is_some() && health.withdrawn_nodes.contains(name))
 }
