@@ -204,6 +204,10 @@ impl Snapshot {
             let only_stopped = finding.problems.iter().all(|it| it.reason == Reason::NotRunning);
             let is_recovering = finding.problems.iter().all(|it| it.origin == Origin::Transition);
             match cause {
+                // The scheduler's reason refers to its summary with "it" and "there", so it cannot follow other lines alone.
+                Some(Cause::Scheduler(_)) if !causes.is_empty() => {
+                    causes.extend(cause.map(|it| Cause::Of(self.summary(finding), Box::new(it))));
+                }
                 _ if index == 0 && !is_outage => causes.extend(cause),
                 // Without quorum, every missing node waits for fencing.
                 _ if finding.code == Code::Fencing && self.lacks_quorum() => {}

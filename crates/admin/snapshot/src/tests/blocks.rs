@@ -89,6 +89,7 @@ fn a_missing_primary_is_explained_by_its_agent_before_the_scores() {
 
     let [block] = &blocks(&snapshot)[..] else { panic!("{:#?}", blocks(&snapshot)) };
     assert_eq!(block[1], "start of db failed on n1: No space left");
+    assert!(block[2].contains("n2") && block[2].contains("promotion score"), "{block:?}");
     assert_eq!(block.last().unwrap(), "pcs resource cleanup db   (after fixing the cause on n1)");
 
     let problem = &snapshot.health.problems[0];

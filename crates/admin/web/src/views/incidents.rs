@@ -21,6 +21,9 @@ const PAGE_SIZE: usize = 25;
 const UNFOLDED_EVENTS_MAX: usize = 20;
 
 fn title(l: Language, incident: &Incident) -> String {
+    if incident.is_split {
+        return capitalized(&incident.first_fault().text(l));
+    }
     // A cause may begin with the id of a resource, which keeps its case.
     if let Some(cause) = &incident.cause {
         return cause.text(l);
