@@ -61,10 +61,18 @@ fn a_failing_check_is_shown_everywhere() {
     assert_says(&o.first_screen("nodo1"), &["Health: down"]);
     let metrics = web("none", "-b token=$(relevo metrics-token)", "metrics");
     o.until_says("nodo1", &metrics, &["level=\"down\",resource=\"vip\"} 1", "severity=\"critical\"} 1"]);
-    o.until_says("host", "tail -n 1 /run/inbox/hook", &["CRITICAL cluster1: vip is down"]);
+    o.until_says(
+        "host",
+        "tail -n 1 /run/inbox/hook",
+        &["CRITICAL cluster1: the check of vip fails on all nodes"],
+    );
 
     o.c.everywhere("rm /run/sick");
-    o.until_says("host", "tail -n 2 /run/inbox/hook", &["RESOLVED cluster1: vip was down for"]);
+    o.until_says(
+        "host",
+        "tail -n 2 /run/inbox/hook",
+        &["RESOLVED cluster1: ", "the check of vip failed on all nodes for"],
+    );
     o.until_says("nodo1", "relevo events --failures", &["vip on nodo2: the check failed: ", "exit status 1"]);
     o.until_says("nodo1", "relevo events", &["the check passes again", "!vip-check"]);
     a_reader_has_no_controls(&o);

@@ -9,6 +9,7 @@ use super::{missing, unavailable};
 use crate::components::{pill, resource_link, tabs, time};
 use crate::language::say;
 use crate::phrases::{self, Tone};
+use crate::translate::Translate;
 use crate::{Details, Filter, Language, View, Viewer};
 
 pub(super) fn title(l: Language, failover: &Failover) -> String {
