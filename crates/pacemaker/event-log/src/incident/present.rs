@@ -31,7 +31,8 @@ impl Incident {
         if all.is_empty() {
             let progress = self.problems.iter().find(|it| !is_symptom(it));
             if progress.is_none_or(|it| it.explanation.is_none()) {
-                all.push(self.failures.last().map_or_else(|| self.first_fault(), Failure::describe));
+                let failure = self.unresolved_failure().or(self.failures.last());
+                all.push(failure.map_or_else(|| self.first_fault(), Failure::describe));
             }
             all.extend(progress.map(explained));
         }
