@@ -1,7 +1,5 @@
 //! Compares what a person reads with the faults that are present. It reads the texts, as that person does.
 
-use std::collections::BTreeMap;
-
 use base::NodeId;
 use event_log::incident::Severity;
 use event_log::notification::Due;
@@ -57,11 +55,12 @@ impl Cluster {
         Ok(Status { level: snapshot.health.level, blocks, is_only_flapping })
     }
 
-    /// The last message of each alert that is still open, with its severity.
+    /// The last message of each alert that is still open, with its severity. The newest is the last.
     fn open_alerts(&self) -> Vec<(Severity, Block)> {
-        let mut last: BTreeMap<&str, &Due> = BTreeMap::new();
+        let mut last: Vec<&Due> = Vec::new();
         for due in self.event_logs.iter().flat_map(|logs| &logs.messages) {
-            last.extend(due.incidents().map(|incident| (incident.id.as_str(), due)));
+            last.retain(|earlier| due.incidents().all(|it| it.id != earlier.row.incident.id));
+            last.push(due);
         }
 
         let read = |due: &Due| {
@@ -71,7 +70,7 @@ impl Cluster {
             let text = format!("{subject} | {} | {} | {}", brief.impact, brief.cause, brief.place);
             (due.severity, Block { text, next: brief.next })
         };
-        last.into_values().filter(|due| due.severity > Severity::Info).map(read).collect()
+        last.into_iter().filter(|due| due.severity > Severity::Info).map(read).collect()
     }
 
     pub(super) fn judge_displays(&self) -> Result<(), String> {
@@ -114,7 +113,8 @@ impl Cluster {
     }
 }
 
-/// The worst open alert must have the severity of the health, and each must give a next step that the status gives too.
+/// The worst open alert must have the severity of the health, and the newest must give a next step of the status.
+/// An older one may be about a lesser fault of the same service, whose block has only the most urgent step.
 fn judge_agreement(status: &Status, alerts: &[(Severity, Block)]) -> Result<(), String> {
     let expected = match status.level {
         Level::Stopped | Level::Ok => None,
@@ -125,7 +125,7 @@ fn judge_agreement(status: &Status, alerts: &[(Severity, Block)]) -> Result<(), 
         return Err(format!("has another severity than the alerts {alerts:?}"));
     }
 
-    match alerts.iter().find(|(_, alert)| status.blocks.iter().all(|block| block.next != alert.next)) {
+    match alerts.last().filter(|(_, alert)| status.blocks.iter().all(|block| block.next != alert.next)) {
         Some((_, alert)) => Err(format!("has another next step than the alert {alert:?}")),
         None => Ok(()),
     }
