@@ -118,6 +118,18 @@ impl Checks {
         }
         checks
     }
+
+    /// Drops the warnings that another host answers for an address. The [`Checks::splits`] stay.
+    pub fn forget_conflicts(&mut self) {
+        let contested = std::mem::take(&mut self.contested);
+        self.failed
+            .retain(|it| !(is_warning(it) && it.resource.as_ref().is_some_and(|id| contested.contains(id))));
+    }
+}
+
+/// Whether a check passes, but reports a fault of the network.
+pub(crate) fn is_warning(problem: &Problem) -> bool {
+    problem.level < Level::Down && problem.reason == Reason::CheckFailed { since_ms: None }
 }
 
 fn is_in_use(node: &NodeState) -> bool {

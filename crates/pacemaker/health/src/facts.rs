@@ -18,6 +18,8 @@ const STABLE_MS: i64 = 300_000;
 const SIMULTANEOUS_MS: i64 = 1_000;
 /// How long the cluster may take to begin the monitor after a start, and to report its result.
 const MONITOR_DELAY_MS: u64 = 3_000;
+/// How long a holder may still report the copy of its address on a node that has rejoined. It probes every ten seconds.
+const REUNION_MS: i64 = 12_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -71,6 +73,8 @@ pub struct Facts {
     pub error: Option<String>,
     departures: BTreeMap<String, Departure>,
     fencings: Fencings,
+    /// When a lost node has rejoined, for [`REUNION_MS`].
+    reunion_ms: Option<i64>,
     /// The services that have not been seen to work since their node was lost, with that node.
     stranded: BTreeMap<String, String>,
     /// Why the last attempt to fence a node has failed.
@@ -105,7 +109,9 @@ impl Facts {
                 self.departures.insert(node.clone(), Departure::Left);
             }
             Event::Joined { node } => {
-                self.departures.remove(node);
+                if self.departures.remove(node) == Some(Departure::Lost) {
+                    self.reunion_ms = Some(entry.at_ms);
+                }
                 self.failed_fencing.remove(node);
             }
             Event::Host { node, faults } => {
@@ -161,6 +167,7 @@ impl Facts {
     }
 
     pub(crate) fn expire(&mut self, now_ms: i64) {
+        self.reunion_ms.take_if(|ms| now_ms.saturating_sub(*ms) >= REUNION_MS);
         for series in self.failures.values_mut() {
             if series.crashes.until_ms.is_some_and(|until_ms| now_ms > until_ms) {
                 series.crashes = Crashes::default();
@@ -195,6 +202,7 @@ impl Facts {
 
     /// Moves its times to a clock that is `by_ms` ahead.
     pub(crate) fn shift(&mut self, by_ms: i64) {
+        self.reunion_ms = self.reunion_ms.map(|ms| ms.saturating_add(by_ms));
         for series in self.failures.values_mut() {
             series.last_ms = series.last_ms.saturating_add(by_ms);
             series.crashes.until_ms = series.crashes.until_ms.map(|ms| ms.saturating_add(by_ms));
@@ -209,6 +217,10 @@ impl Facts {
     #[must_use]
     pub fn is_lost(&self, node: &str) -> bool {
         self.departures.get(node) == Some(&Departure::Lost)
+    }
+
+    pub(crate) fn has_just_reunited(&self) -> bool {
+        self.reunion_ms.is_some()
     }
 
     pub(crate) fn has_left(&self, node: &str) -> bool {

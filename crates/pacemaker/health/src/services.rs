@@ -168,7 +168,12 @@ impl Service<'_> {
                     && !trials::left_overs(&self.state.config.cib, &names).is_empty());
         }
 
-        let acceptances = accepted::acceptances(silenced, problem, &names, facts);
+        let mut acceptances = accepted::acceptances(silenced, problem, &names, facts);
+        // A replica that lags has a fault, although the problem names no node.
+        for acceptance in &mut acceptances {
+            acceptance.is_risk &= self.barred_replicas().is_none();
+        }
+
         let is_accepted = is_implied || !acceptances.is_empty();
         health.acceptances.extend(acceptances);
         is_accepted
@@ -265,12 +270,17 @@ impl<'a, 't> Assessment<'a, 't> {
         failures
             .sort_by_key(|failure| (state.record(*failure).changed_s(), state.record(*failure).call_id()));
 
+        let mut checks = Checks::of(state);
+        if facts.has_just_reunited() {
+            checks.forget_conflicts();
+        }
+
         Assessment {
             state,
             facts,
             intent: Intent::of(schedule),
             trials,
-            checks: Checks::of(state),
+            checks,
             planned: planned.collect(),
             failures: failures
                 .into_iter()

@@ -103,6 +103,10 @@ impl Incident {
             forms.extend(unnamed.map(|node| one_line(&format!("{label}: {impact} ({node}: {words})"))));
             forms.push(one_line(&format!("{label}: {impact} ({words})")));
         }
+        // A second copy implies the split.
+        if self.is_split {
+            forms.push(one_line(&format!("{label}: {impact}")));
+        }
         if let Some(subject) = forms.iter().find(|it| it.chars().count() <= SUBJECT_CHARS_MAX) {
             return subject.clone();
         }
@@ -131,7 +135,6 @@ impl Incident {
         }
 
         match (&self.cause, &self.trigger) {
-            _ if self.is_split => Some(ShortCause { node: None, words: "split".into() }),
             (Some(cause), _) => self.short_problem(cause),
             (None, Trigger::OperationFailed { node, reason, .. }) => {
                 Some(ShortCause { node: Some(node), words: reason.clone() })

@@ -373,9 +373,7 @@ impl Outages {
 
     fn arrive(&mut self, health: &Health, id: &str, node: &str, at_ms: i64) {
         // An address is announced at the end of its start, and serves from then on despite a warning of the network.
-        let is_warning =
-            |it: &Problem| it.level < Level::Down && it.reason == Reason::CheckFailed { since_ms: None };
-        let is_usable = health.failed_check(id, node).is_none_or(is_warning);
+        let is_usable = health.failed_check(id, node).is_none_or(crate::checks::is_warning);
         let Some(service) = self.services.get_mut(id).filter(|_| is_usable) else { return };
 
         // A new keeper cannot tell from one start where else the service runs. A failure or the health will say so.

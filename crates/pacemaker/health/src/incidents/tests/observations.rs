@@ -66,6 +66,21 @@ fn an_address_that_another_host_has_taken_is_in_use_twice() {
 }
 
 #[test]
+fn the_copy_on_a_node_that_has_rejoined_is_not_blamed_on_the_network_of_the_holder() {
+    let contested = [PASSES[0], ("a-check-conflict", "1"), ("a-check-warning", "another host answers")];
+    let document = xml::Document::parse(&address([&contested, PASSES])).unwrap();
+    let schedule = scheduler::schedule(document, &Default::default()).unwrap();
+
+    let mut facts = Facts::default();
+    facts.note(&loss());
+    facts.note(&Entry::new(0, Event::Joined { node: "n2".into() }));
+    assert_eq!(Health::of(&schedule, &facts).problems, []);
+
+    facts.expire(15_000);
+    assert_eq!(Health::of(&schedule, &facts).level, Level::Degraded);
+}
+
+#[test]
 fn a_fault_that_leaves_the_failover_intact_does_not_put_it_at_risk() {
     let link = Problem::new(Level::Degraded, Reason::LinkDown { link: 1, peer: "n1".into() }).on("n2");
     let mut dc = Dc::new(Options::default());

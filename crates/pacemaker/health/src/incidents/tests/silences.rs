@@ -47,7 +47,8 @@ fn a_fault_on_another_node_does_not_prolong_a_silence() {
     dc.run(&replicas(FAILING), 60);
 
     let clone = format!("<clone id='c'>{}</clone>", primitive("a", ""));
-    dc.run(&silenced("degraded:c", &cib(&clone, "", [FAILING, "a:start:0"])), 4);
+    let moved = with_attribute(&cib(&clone, "", [FAILING, "a:start:0"]), "fail-count-a#start_0", "INFINITY");
+    dc.run(&silenced("degraded:c", &moved), 4);
     assert_eq!(dc.unsilenced, ["degraded:c"]);
 }
 
@@ -70,7 +71,7 @@ fn a_lack_of_failover_stays_silenced_only_if_the_configuration_causes_it() {
     }
     assert_eq!(dc.unsilenced, NONE);
 
-    dc.run(&silenced("no-survivor:a", &pair(["a:start:0", FAILING])), 30);
+    dc.run(&silenced("no-survivor:a", &pair(ALONE)), 30);
     assert_eq!(dc.unsilenced, NONE);
     dc.run(&silenced("no-survivor:a", &pair(HEALTHY)), 4);
     assert_eq!(dc.unsilenced, ["no-survivor:a"]);
