@@ -149,6 +149,14 @@ fn the_status_and_the_alerts_describe_the_present_faults() {
     assert!(reports.iter().any(|report| report.shots > 0), "no node was fenced");
 }
 
+/// An older warning changes its next step during an outage of the same service.
+#[test]
+fn a_warning_does_not_follow_the_page_of_an_outage() {
+    for seed in [103, 113] {
+        cluster_sim::run_displays(seed).unwrap();
+    }
+}
+
 #[test]
 fn a_split_ends_as_one_incident_that_names_both_copies() {
     run_all(0, SEEDS / 5, cluster_sim::run_split);

@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use event_log::health::Report;
 use event_log::history::Interval;
-use event_log::incident::table::{Row, Table};
-use event_log::incident::{Incident, Trigger};
+use event_log::incident::table::{Row, Subject, Table};
+use event_log::incident::{Incident, Severity, Trigger};
 use event_log::notification::{Attempt, Due, Outbox, Target, Turn};
 use event_log::{Entry, Event};
 use grace::Timer;
@@ -719,6 +719,7 @@ impl Incidents {
             self.table.rows.iter().filter(|row| !(row.is_converted && has_earlier_dc)).collect();
         let mistaken = cut_off(&self.table, self.now.wall_ms);
         rows.retain(|row| mistaken.iter().all(|it| it.incident.id != row.incident.id));
+        rows.retain(|row| !is_overshadowed(row, &self.table));
 
         for recipient in self.recipients.iter_mut().filter(|it| it.sending.is_none()) {
             if let Some(due) = recipient.outbox.next(&recipient.target, &rows, turn, now_ms) {
@@ -734,4 +735,13 @@ impl Incidents {
         self.has_changed |= ids != self.table.rate_limited;
         self.table.rate_limited = ids;
     }
+}
+
+/// Whether a row has been sent as a warning about a service that is now down in another incident. An update would follow the
+/// critical message with a less urgent step, so it waits for the end of the outage.
+fn is_overshadowed(row: &Row, table: &Table) -> bool {
+    let is_known_warning = row.incident.severity() == Severity::Warning
+        && row.deliveries.values().filter_map(|it| it.sent).max() == Some(Severity::Warning);
+    let is_own = |id: &str| row.has(&Subject::Resource(id.into()));
+    is_known_warning && table.rows.iter().any(|other| other.incident.unavailable().any(is_own))
 }

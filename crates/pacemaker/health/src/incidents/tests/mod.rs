@@ -5,7 +5,7 @@ mod paging;
 mod repeats;
 mod silences;
 
-use event_log::incident::Severity::{self, Critical, Info, Warning};
+use event_log::incident::Severity::{Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
 
 use super::*;

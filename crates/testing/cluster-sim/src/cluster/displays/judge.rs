@@ -99,7 +99,9 @@ impl Cluster {
 
     fn judge_blame(&self, block: &Block) -> Result<(), String> {
         let text = format!("{} | {}", block.text, block.next.as_deref().unwrap_or_default());
-        if let Some(fault) = self.faults.repaired.iter().find(|it| text.contains(it.reason)) {
+        // The cluster cannot learn of a repair on a node that is still down.
+        let mut repaired = self.faults.repaired.iter().filter(|it| !self.faults.has(Kind::NodeDown, it.node));
+        if let Some(fault) = repaired.find(|it| text.contains(it.reason)) {
             return Err(format!("names the repaired {fault:?}"));
         }
 
