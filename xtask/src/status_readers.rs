@@ -16,7 +16,7 @@ const EXCEPTIONS: [(&str, &str); 7] = [
     ("pacemaker/fencer/src/outcome.rs", "rc-code"),
     ("pacemaker/pacemaker-client/src/controller.rs", "in_ccm"),
     ("pacemaker/pacemaker-client/src/launcher.rs", "op-status"),
-    ("pacemaker/pacemaker-core/src/remote_nodes/state.rs", "in_ccm"),
+    ("pacemaker/pacemaker-core/src/resources/remote_nodes/state.rs", "in_ccm"),
 ];
 
 /// A reader has the name as its last argument or at the end of a path. A writer follows it with a value, or creates an element.

@@ -8,56 +8,58 @@ use remote::Sbd;
 use xml::{Document, Element};
 
 use super::Fences;
-use crate::context::{Context, Effect};
-use crate::fence::watchdog::Wait;
-use crate::output::Output;
+use crate::common::watchdog::Wait;
+use crate::common::{Effect, Effects, Shared};
+use crate::interface::Output;
 
 const WATCHDOG_AGENT: &str = "fence_watchdog";
 
 impl Fences {
     /// Call often: does nothing unless the configuration has changed or this node has joined.
-    pub fn configure(&mut self, cx: &mut Context<'_>) {
-        self.service.core.set_nodes(cx.controller.peers().map(|peer| (peer.id, peer.name.as_str())));
-        self.follow_fencing(cx);
-        self.publish_watchdog_state(cx);
+    pub fn configure(&mut self, shared: &Shared, effects: &mut Effects) {
+        self.service.core.set_nodes(shared.controller.peers().map(|peer| (peer.id, peer.name.as_str())));
+        self.follow_fencing(shared, effects);
+        self.publish_watchdog_state(shared, effects);
     }
 
-    fn follow_fencing(&mut self, cx: &mut Context<'_>) {
-        let root = cx.cib.root();
-        let version = ["admin_epoch", "epoch"].map(|name| cx.cib.attr(root, name).unwrap_or("").to_string());
+    fn follow_fencing(&mut self, shared: &Shared, effects: &mut Effects) {
+        let root = shared.cib.root();
+        let version =
+            ["admin_epoch", "epoch"].map(|name| shared.cib.attr(root, name).unwrap_or("").to_string());
         if self.checked_version.as_ref() == Some(&version) {
             return;
         }
         self.checked_version = Some(version);
         self.is_objection_published = false;
         self.report_failures_now();
-        let relevant = relevant(cx.cib);
-        let text = relevant.to_text() + &remote_node_names(cx).join(" ");
+        let relevant = relevant(&shared.cib);
+        let text = relevant.to_text() + &remote_node_names(shared).join(" ");
         if self.configured.as_ref() == Some(&text) {
             return;
         }
         self.configured = Some(text);
-        cx.ask(Effect::FencingConfigured);
-        if Wait::of(&relevant, cx.moment()).is_some() {
+        effects.ask(Effect::FencingConfigured);
+        if Wait::of(&relevant, shared.moment()).is_some() {
             self.awaits_watchdog = Some(relevant);
-            cx.output(Output::CheckWatchdog);
+            effects.output(Output::CheckWatchdog);
         } else {
             self.awaits_watchdog = None;
-            self.set_fencing(cx, &relevant, Sbd::default());
+            self.set_fencing(shared, effects, &relevant, Sbd::default());
         }
     }
 
-    pub(super) fn set_fencing(&mut self, cx: &mut Context<'_>, cib: &Document, sbd: Sbd) {
-        let settings = Settings { attributes: attributes(cib), ..self.watchdog_settings(cx, cib, sbd) };
-        let configuration = read_fencing(cx, cib, settings);
-        self.service.core.handle_configuration(cx.now.of_fencer(), configuration);
-        self.publish_watchdog_state(cx);
+    pub(super) fn set_fencing(&mut self, shared: &Shared, effects: &mut Effects, cib: &Document, sbd: Sbd) {
+        let settings =
+            Settings { attributes: attributes(cib), ..self.watchdog_settings(shared, effects, cib, sbd) };
+        let configuration = read_fencing(shared, cib, settings);
+        self.service.core.handle_configuration(shared.now.of_fencer(), configuration);
+        self.publish_watchdog_state(shared, effects);
     }
 }
 
-fn read_fencing(cx: &Context<'_>, cib: &Document, settings: Settings) -> Configuration {
-    let options = cx.env.scheduler_options();
-    let found = scheduler::fence_devices(cib, &cx.identity.name, &options);
+fn read_fencing(shared: &Shared, cib: &Document, settings: Settings) -> Configuration {
+    let options = shared.env().scheduler_options();
+    let found = scheduler::fence_devices(cib, &shared.identity.name, &options);
     let mut devices: Vec<Registration> = found
         .into_iter()
         .map(|device| Registration {
@@ -71,7 +73,7 @@ fn read_fencing(cx: &Context<'_>, cib: &Document, settings: Settings) -> Configu
     let configuration = cib.root_element().child("configuration");
     let levels = configuration.and_then(|all| all.child("fencing-topology"));
     devices.retain(|device| device.id != WATCHDOG);
-    let own = &cx.identity.name;
+    let own = &shared.identity.name;
     if settings.ends_itself(own) {
         devices.push(Registration {
             id: WATCHDOG.into(),
@@ -85,8 +87,8 @@ fn read_fencing(cx: &Context<'_>, cib: &Document, settings: Settings) -> Configu
 }
 
 /// From the whole CIB, because its fencing-related part lacks the connections.
-pub(super) fn remote_node_names(cx: &Context<'_>) -> Vec<String> {
-    cib_model::nodes::remotes(cx.cib).iter().map(|remote| remote.name.to_string()).collect()
+pub(super) fn remote_node_names(shared: &Shared) -> Vec<String> {
+    cib_model::nodes::remotes(&shared.cib).iter().map(|remote| remote.name.to_string()).collect()
 }
 
 /// The resources that hold fence devices, and those from which devices take a template or options by `id-ref`.

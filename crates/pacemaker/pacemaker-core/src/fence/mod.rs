@@ -16,14 +16,11 @@ use base::{NodeId, OpStatus};
 use controller::alerts::Event;
 use fencer::{Conclusion, Ended, Trust, is_fencing};
 pub use service::{FenceService, Todo};
-pub use watchdog::watchdog_objection;
-pub(crate) use watchdog::watchdog_timeout_of;
 use xml::Document;
 
-use crate::clients::Request;
-use crate::context::{Context, Effect, RemoteEffect};
-use crate::core::{Config, Identity};
-use crate::output::{Level, Output};
+pub use crate::common::watchdog::watchdog_objection;
+use crate::common::{Clients, ControllerInput, Effect, Effects, RemoteEffect, Shared};
+use crate::interface::{Config, Group, Identity, Level, Output, Request};
 
 const DAEMON: &str = "pacemaker-fenced";
 
@@ -119,31 +116,39 @@ impl Fences {
 
     pub fn handle_request(
         &mut self,
-        cx: &mut Context<'_>,
+        shared: &Shared,
+        clients: &mut Clients,
         request: Request,
         readable: Option<BTreeSet<String>>,
     ) {
-        self.service.request(cx.now.of_fencer(), cx.clients, request, readable);
+        self.service.request(shared.now.of_fencer(), clients, request, readable);
     }
 
     /// Handles a fence agent's exit or failure to start.
-    pub fn handle_agent_end(&mut self, cx: &mut Context<'_>, run: u64, ended: Ended) {
-        self.service.core.handle_agent(cx.now.of_fencer(), run, ended);
+    pub fn handle_agent_end(&mut self, shared: &Shared, run: u64, ended: Ended) {
+        self.service.core.handle_agent(shared.now.of_fencer(), run, ended);
     }
 
     /// Handles a message from any node's fencer, including this one.
-    pub fn handle_message(&mut self, cx: &mut Context<'_>, node: NodeId, from: &str, message: Document) {
+    pub fn handle_message(
+        &mut self,
+        shared: &Shared,
+        effects: &mut Effects,
+        node: NodeId,
+        from: &str,
+        message: Document,
+    ) {
         let known = self.service.core.incarnation_of(from);
-        self.service.core.handle_peer(cx.now.of_fencer(), node, from, message);
+        self.service.core.handle_peer(shared.now.of_fencer(), node, from, message);
         self.has_news = true;
 
         if self.service.core.incarnation_of(from) != known {
-            cx.controller.handle_new_incarnation(&cx.env, node);
+            effects.tell_controller(ControllerInput::NewIncarnation(node));
         }
     }
 
-    pub fn handle_members(&mut self, cx: &mut Context<'_>, nodes: &[NodeId]) {
-        self.service.core.handle_members(cx.now.of_fencer(), nodes);
+    pub fn handle_members(&mut self, shared: &Shared, nodes: &[NodeId]) {
+        self.service.core.handle_members(shared.now.of_fencer(), nodes);
         self.has_news = true;
         self.report_failures_now();
     }
@@ -152,43 +157,52 @@ impl Fences {
         self.service.core.handle_isolation();
     }
 
-    pub fn handle_timeout(&mut self, cx: &mut Context<'_>) {
-        self.service.core.handle_timeout(cx.now.of_fencer());
-        self.fence_requests_timeout(cx);
+    pub fn handle_timeout(&mut self, shared: &Shared, effects: &mut Effects) {
+        self.service.core.handle_timeout(shared.now.of_fencer());
+        self.fence_requests_timeout(shared, effects);
     }
 
-    /// Handles the fencer's next output; false if there is none.
-    pub fn advance(&mut self, cx: &mut Context<'_>) -> bool {
+    /// Handles the fencer's next output; false if there is none. `runs_resources`: a resource may be active on this node.
+    pub fn advance(
+        &mut self,
+        shared: &Shared,
+        clients: &mut Clients,
+        effects: &mut Effects,
+        runs_resources: bool,
+    ) -> bool {
         let is_configured = self.awaits_watchdog.is_none();
-        if let Some((call_id, finish)) = self.probes.poll_result(cx.now.ms, &self.service.core, is_configured)
+        if let Some((call_id, finish)) =
+            self.probes.poll_result(shared.now.ms, &self.service.core, is_configured)
         {
-            cx.end_operation(call_id, finish);
+            effects.end_operation(call_id, finish);
             return true;
         }
 
-        match self.service.next(cx.clients) {
-            None if std::mem::take(&mut self.has_news) => self.report_fencing_targets(cx),
+        match self.service.next(clients) {
+            None if std::mem::take(&mut self.has_news) => self.report_fencing_targets(effects),
             None => return false,
-            Some(Todo::Run(order)) => cx.output(Output::RunFenceAgent(order)),
-            Some(Todo::Kill(run)) => cx.output(Output::KillFenceAgent(run)),
-            Some(Todo::Interrupt(run)) => cx.output(Output::InterruptFenceAgent(run)),
-            Some(Todo::Send { to, text }) => cx.ask(Effect::SendToFencers { to, text }),
-            Some(Todo::Log(level, text)) => cx.log.line(DAEMON, level, &text),
-            Some(Todo::Concluded(conclusion)) => self.fencing_concluded(cx, &conclusion),
+            Some(Todo::Run(order)) => effects.output(Output::RunFenceAgent(order)),
+            Some(Todo::Kill(run)) => effects.output(Output::KillFenceAgent(run)),
+            Some(Todo::Interrupt(run)) => effects.output(Output::InterruptFenceAgent(run)),
+            Some(Todo::Send { to, text }) => effects.ask(Effect::Send { group: Group::Fencer, to, text }),
+            Some(Todo::Log(level, text)) => effects.line(DAEMON, level, &text),
+            Some(Todo::Concluded(conclusion)) => {
+                self.fencing_concluded(shared, effects, &conclusion, runs_resources)
+            }
             Some(Todo::Answered { client, message }) => {
                 if client == self.service.own_client(requests::CLIENT) {
-                    self.handle_fence_reply(cx, &message);
+                    self.handle_fence_reply(shared, effects, &message);
                 } else {
-                    self.device_answered(cx, &message);
+                    self.device_answered(shared, effects, &message);
                 }
             }
-            Some(Todo::EndHost) => cx.output(Output::EndHost),
-            Some(Todo::AwaitsRemoteNode(node)) => cx.ask_for(&node, RemoteEffect::RequestSelfFencing),
+            Some(Todo::EndHost) => effects.output(Output::EndHost),
+            Some(Todo::AwaitsRemoteNode(node)) => effects.ask_for(&node, RemoteEffect::RequestSelfFencing),
         }
         true
     }
 
-    fn note_fencing_requests(&mut self, cx: &mut Context<'_>) {
+    fn note_fencing_requests(&mut self, effects: &mut Effects) {
         let logged = std::mem::take(&mut self.logged);
         let fencer = &self.service.core;
         for request in fencer.pending_requests() {
@@ -204,22 +218,28 @@ impl Fences {
                 user: request.requester.user.clone(),
                 is_member: fencer.is_member(request.target),
             };
-            cx.note_with_id(event_log::short_id(request.id), event);
+            effects.note_with_id(event_log::short_id(request.id), event);
         }
     }
 
-    fn report_fencing_targets(&mut self, cx: &mut Context<'_>) {
-        self.note_fencing_requests(cx);
+    fn report_fencing_targets(&mut self, effects: &mut Effects) {
+        self.note_fencing_requests(effects);
         let targets = self.service.core.pending_targets().map(str::to_string).collect();
-        cx.controller.handle_fencing_targets(&cx.env, &targets);
+        effects.tell_controller(ControllerInput::FencingTargets(targets));
     }
 
     /// Handles a fencing result, regardless of who requested it.
-    fn fencing_concluded(&mut self, cx: &mut Context<'_>, conclusion: &Conclusion) {
+    fn fencing_concluded(
+        &mut self,
+        shared: &Shared,
+        effects: &mut Effects,
+        conclusion: &Conclusion,
+        runs_resources: bool,
+    ) {
         let Conclusion { target, action, outcome, client_name, originator, .. } = conclusion;
         let by = conclusion.delegate.as_deref().unwrap_or("the cluster");
         let is_success = outcome.is_success();
-        cx.note_with_id(
+        effects.note_with_id(
             event_log::short_id(&conclusion.id),
             event_log::Event::Fenced {
                 node: target.clone(),
@@ -239,39 +259,34 @@ impl Fences {
             outcome.text()
         );
         let level = if is_success { Level::Notice } else { Level::Warning };
-        cx.log.line("pacemaker-controld", level, &text);
-        cx.ask(Effect::Alert(Event::fencing(target, &alert_description(conclusion), outcome.legacy())));
+        effects.line("pacemaker-controld", level, &text);
+        effects.ask(Effect::Alert(Event::fencing(target, &alert_description(conclusion), outcome.legacy())));
 
         if !is_success || !is_fencing(action) {
             return;
         }
 
         // A new daemon does not prove a reboot: resources outlive a crash, and the DC may be about to start them elsewhere.
-        let is_own = target.eq_ignore_ascii_case(&cx.identity.name);
-        if is_own && (!conclusion.is_outdated || runs_resources(cx)) {
-            handle_own_fencing(cx, by, conclusion.is_survived);
+        let is_own = target.eq_ignore_ascii_case(&shared.identity.name);
+        if is_own && (!conclusion.is_outdated || runs_resources) {
+            handle_own_fencing(shared, effects, by, conclusion.is_survived);
         } else if conclusion.is_outdated {
-            cx.controller.handle_late_fencing(&cx.env, target);
+            effects.tell_controller(ControllerInput::LateFencing(target.clone()));
         } else {
-            cx.ask(Effect::Fenced(target.clone()));
+            effects.ask(Effect::Fenced(target.clone()));
         }
     }
 }
 
-/// Whether a resource may be active on this node. A fence device does no harm by running twice.
-fn runs_resources(cx: &Context<'_>) -> bool {
-    cx.started.resources().any(|(_, start)| start.agent.class != "stonith")
-}
-
 /// Local resources may also be running elsewhere. Self-fences if the configuration asks for it.
-pub(crate) fn self_fence_if_configured(cx: &mut Context<'_>) {
-    if cx.options().get("fencing-reaction").is_some_and(|how| how.eq_ignore_ascii_case("panic")) {
-        cx.output(Output::EndHost);
+pub(crate) fn self_fence_if_configured(shared: &Shared, effects: &mut Effects) {
+    if shared.options().get("fencing-reaction").is_some_and(|how| how.eq_ignore_ascii_case("panic")) {
+        effects.output(Output::EndHost);
     }
 }
 
 /// This node was reported as fenced. The others are taking over its resources, so they must stop here immediately.
-fn handle_own_fencing(cx: &mut Context<'_>, by: &str, is_survived: bool) {
+fn handle_own_fencing(shared: &Shared, effects: &mut Effects, by: &str, is_survived: bool) {
     let advice = if by == fencer::MANUAL_DELEGATE {
         "An administrator confirmed that this node was off. Check its data"
     } else if is_survived {
@@ -283,9 +298,9 @@ fn handle_own_fencing(cx: &mut Context<'_>, by: &str, is_survived: bool) {
         "We were allegedly just fenced by {by}, but are still running: stopping local resources \
              and exiting, because other nodes will recover them. {advice}, then run: pcs cluster start"
     );
-    cx.log.error("pacemaker-controld", &text);
-    self_fence_if_configured(cx);
-    cx.output(Output::Part { is_asked: false });
+    effects.error("pacemaker-controld", &text);
+    self_fence_if_configured(shared, effects);
+    effects.output(Output::Part { is_asked: false });
 }
 
 /// `CRM_alert_desc` of a fencing, in the form that alert agents parse.

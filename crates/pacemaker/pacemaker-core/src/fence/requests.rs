@@ -8,7 +8,7 @@ use fencer::{Outcome, options};
 use xml::Document;
 
 use super::Fences;
-use crate::context::Context;
+use crate::common::{ControllerInput, Effects, Shared};
 
 /// The DC's client name for the fencer.
 pub const CLIENT: &str = event_log::DC_CLIENT;
@@ -65,15 +65,15 @@ fn most_attempts(text: &str) -> Option<u32> {
 
 impl Fences {
     /// The DC requests that a node be fenced (`off`, `reboot`) or unfenced (`on`).
-    pub fn fence(&mut self, cx: &mut Context<'_>, what: FenceOrder) {
+    pub fn fence(&mut self, shared: &Shared, effects: &mut Effects, what: FenceOrder) {
         let node = what.node.as_str();
         let how = what.action.as_str();
         let delay_s = what.delay_s;
-        let timeout = cx.options().interval_ms("fencing-timeout");
+        let timeout = shared.options().interval_ms("fencing-timeout");
         let timeout_s = timeout.and_then(|ms| i64::try_from(ms.div_ceil(1000)).ok()).filter(|s| *s > 0);
         let timeout_s = timeout_s.unwrap_or(TIMEOUT_S);
         let text = format!("Requesting fencing ({how}) targeting node {node} | timeout={timeout_s}s");
-        cx.log.notice("pacemaker-controld", &text);
+        effects.notice("pacemaker-controld", &text);
 
         let mut data = Document::new("stonith_api_fence_with_delay");
         let root = data.root();
@@ -88,34 +88,35 @@ impl Fences {
         }
 
         // The last remaining node has no peer to execute the fencing.
-        let is_alone = cx.controller.peers().filter(|peer| peer.is_running()).count() <= 1;
+        let is_alone = shared.controller.peers().filter(|peer| peer.is_running()).count() <= 1;
         let bits = if is_alone { options::ALLOW_SELF } else { 0 };
-        let call = self.ask(cx.now.of_fencer(), CLIENT, "st_fence", bits, timeout_s, &data);
+        let call = self.ask(shared.now.of_fencer(), CLIENT, "st_fence", bits, timeout_s, &data);
 
         let until_ms =
-            after_s(cx.now.ms, timeout_s.saturating_mul(2).saturating_add(delay_s.max(0) + RESERVE_S));
+            after_s(shared.now.ms, timeout_s.saturating_mul(2).saturating_add(delay_s.max(0) + RESERVE_S));
         let order = Order { what, until_ms };
         self.orders.asked.insert(call, order);
     }
 
     /// Handles the fencer's reply to one of our requests: its result, or its timeout.
-    pub(super) fn handle_fence_reply(&mut self, cx: &mut Context<'_>, message: &Document) {
+    pub(super) fn handle_fence_reply(&mut self, shared: &Shared, effects: &mut Effects, message: &Document) {
         let root = message.root_element();
         let number = |name: &str| root.attr(name).and_then(|text| text.parse::<i64>().ok());
         let Some(call) = number("st_callid").and_then(|call| i32::try_from(call).ok()) else { return };
         if root.name() == "st-async-timeout-value" {
             if let Some(order) = self.orders.asked.get_mut(&call) {
                 let timeout_s = number("st_timeout").unwrap_or(0);
-                order.until_ms = order.until_ms.max(after_s(cx.now.ms, timeout_s.saturating_add(RESERVE_S)));
+                order.until_ms =
+                    order.until_ms.max(after_s(shared.now.ms, timeout_s.saturating_add(RESERVE_S)));
             }
             return;
         }
         if let Some(order) = self.orders.asked.remove(&call) {
-            self.end_fence_request(cx, order, &Outcome::read(root));
+            self.end_fence_request(shared, effects, order, &Outcome::read(root));
         }
     }
 
-    fn end_fence_request(&mut self, cx: &mut Context<'_>, order: Order, outcome: &Outcome) {
+    fn end_fence_request(&mut self, shared: &Shared, effects: &mut Effects, order: Order, outcome: &Outcome) {
         if outcome.is_success() {
             self.orders.attempts.remove(&order.what.node);
             // Even a target that has restarted was given nothing to run, because the transition has waited for this result.
@@ -123,18 +124,18 @@ impl Fences {
             let end =
                 if order.what.action == FenceAction::On { Fencing::Unfenced } else { Fencing::Confirmed };
             if end == Fencing::Unfenced {
-                note_unfenced(cx, &order);
+                note_unfenced(shared, effects, &order);
             }
-            return cx.controller.handle_fenced(&cx.env, &order.what, end);
+            return effects.tell_controller(ControllerInput::Fenced(order.what, end));
         }
 
-        let most = cx.options().get("fencing-max-attempts").and_then(most_attempts);
+        let most = shared.options().get("fencing-max-attempts").and_then(most_attempts);
         let attempts = self.orders.attempts.entry(order.what.node.clone()).or_default();
         if self.service.core.has_come_since(&order.what.node, attempts.last_ms) {
             attempts.count = 0;
         }
         attempts.count = attempts.count.saturating_add(1);
-        attempts.last_ms = cx.now.ms;
+        attempts.last_ms = shared.now.ms;
         let gives_up =
             outcome.status == OpStatus::NoFenceDevice || attempts.count >= most.unwrap_or(MAX_ATTEMPTS);
 
@@ -153,13 +154,13 @@ impl Fences {
             order.what.action,
             outcome.text()
         );
-        cx.log.error("pacemaker-controld", &text);
+        effects.error("pacemaker-controld", &text);
         let end = if gives_up { Fencing::GivenUp } else { Fencing::Failed };
-        self.orders.failed.push((cx.now.ms + RETRY_MS, end, order));
+        self.orders.failed.push((shared.now.ms + RETRY_MS, end, order));
     }
 
     /// Completes our requests for a node that was fenced by any requester.
-    pub fn confirm_requests(&mut self, cx: &mut Context<'_>, node: &str) {
+    pub fn confirm_requests(&mut self, effects: &mut Effects, node: &str) {
         let is_meant = |order: &Order| order.what.node == node && order.what.action.is_fencing();
         let orders = &mut self.orders;
         let asked: Vec<i32> =
@@ -167,8 +168,8 @@ impl Fences {
         let mut done: Vec<Order> = asked.iter().filter_map(|call| orders.asked.remove(call)).collect();
         done.extend(orders.failed.extract_if(.., |(_, _, order)| is_meant(order)).map(|(_, _, order)| order));
         orders.attempts.remove(node);
-        for order in &done {
-            cx.controller.handle_fenced(&cx.env, &order.what, Fencing::Confirmed);
+        for order in done {
+            effects.tell_controller(ControllerInput::Fenced(order.what, Fencing::Confirmed));
         }
     }
 
@@ -179,14 +180,15 @@ impl Fences {
         }
     }
 
-    pub(super) fn fence_requests_timeout(&mut self, cx: &mut Context<'_>) {
-        let now_ms = cx.now.ms;
+    pub(super) fn fence_requests_timeout(&mut self, shared: &Shared, effects: &mut Effects) {
+        let now_ms = shared.now.ms;
         let late = self.orders.asked.iter().filter(|(_, order)| order.until_ms <= now_ms);
         let late: Vec<i32> = late.map(|(call, _)| *call).collect();
         for call in late {
             if let Some(order) = self.orders.asked.remove(&call) {
                 self.end_fence_request(
-                    cx,
+                    shared,
+                    effects,
                     order,
                     &Outcome::error(OpStatus::Timeout, "timed out waiting for the fencer"),
                 );
@@ -197,16 +199,16 @@ impl Fences {
         self.orders.failed = later;
         let due: Vec<(u64, Fencing, Order)> = due;
         for (_, end, order) in due {
-            cx.controller.handle_fenced(&cx.env, &order.what, end);
+            effects.tell_controller(ControllerInput::Fenced(order.what, end));
         }
     }
 }
 
 /// Records the unfencing. The scheduler compares these attributes to decide whether to unfence again.
-fn note_unfenced(cx: &mut Context<'_>, order: &Order) {
-    let now = cx.now.wall_s.to_string();
+fn note_unfenced(shared: &Shared, effects: &mut Effects, order: &Order) {
+    let now = shared.now.wall_s.to_string();
     let [all, secure] = order.what.digests.clone();
     for (name, value) in [("#node-unfenced", Some(now)), ("#digests-all", all), ("#digests-secure", secure)] {
-        cx.send_attribute(&order.what.node, name, value.as_deref());
+        effects.send_attribute(&order.what.node, name, value.as_deref());
     }
 }

@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use fencer::{Conclusion, Fencer, Now, Output, Requester, Run, Trust};
 use xml::Document;
 
-use crate::acl::user_of;
-use crate::clients::{Clients, DAEMON_USER, Request, Service};
-use crate::core::Identity;
-use crate::output::Level;
+use crate::common::acl::user_of;
+use crate::common::{Clients, DAEMON_USER};
+use crate::interface::{Identity, Level, Request, Service};
 
 /// An action for the caller.
 #[derive(Debug)]

@@ -3,93 +3,37 @@
 //! Only the node itself knows whether that assumption holds. If it does not, upstream Pacemaker exits. Relevo keeps running
 //! and records the problem in a permanent node attribute, which the other nodes still have when the node is lost.
 
-use base::iso8601::Moment;
-use cib_model::ClusterOptions;
-use fencer::{NO_WATCHDOG, Settings, WATCHDOG};
+use fencer::{NO_WATCHDOG, Settings};
 use remote::Sbd;
-use xml::{Document, Element};
+use xml::Document;
 
-use super::DAEMON;
-use super::Fences;
 use super::devices::remote_node_names;
-use crate::context::Context;
-
-/// The configured watchdog timeout.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Wait {
-    Ms(u64),
-    /// A negative value: twice SBD's watchdog timeout.
-    Automatic,
-}
-
-impl Wait {
-    /// `None` if the cluster does not rely on watchdogs.
-    pub(super) fn of(cib: &Document, now: Moment) -> Option<Wait> {
-        Wait::parse(configured(&ClusterOptions::of(cib, now))?)
-    }
-
-    fn parse(text: &str) -> Option<Wait> {
-        let negated = text.trim().strip_prefix('-');
-        let ms = base::configured_interval_ms(negated.unwrap_or(text)).filter(|ms| *ms > 0)?;
-        Some(if negated.is_some() { Wait::Automatic } else { Wait::Ms(ms) })
-    }
-
-    /// 0 if it cannot be known.
-    fn ms(self, sbd: Sbd) -> u64 {
-        match self {
-            Wait::Ms(ms) => ms,
-            Wait::Automatic => sbd.timeout_ms.unwrap_or(0).saturating_mul(2),
-        }
-    }
-
-    /// Why a node with this SBD may still be running after the wait.
-    fn objection(self, sbd: Sbd) -> Option<&'static str> {
-        match self.ms(sbd) {
-            _ if !sbd.runs => Some("sbd is not running"),
-            0 => Some("stonith-watchdog-timeout is negative and SBD_WATCHDOG_TIMEOUT is not set"),
-            ms if sbd.timeout_ms.is_some_and(|own_ms| ms < own_ms) => {
-                Some("stonith-watchdog-timeout is shorter than SBD_WATCHDOG_TIMEOUT")
-            }
-            _ => None,
-        }
-    }
-}
-
-fn configured(options: &ClusterOptions) -> Option<&str> {
-    options.get("fencing-watchdog-timeout")
-}
-
-/// Why a node with this SBD may still be running after this `stonith-watchdog-timeout`.
-pub fn watchdog_objection(timeout: &str, sbd: Sbd) -> Option<&'static str> {
-    Wait::parse(timeout)?.objection(sbd)
-}
-
-/// The nodes to which the device `watchdog` limits this kind of fencing, wherever that device may run.
-fn listed_nodes(cib: &Document) -> Vec<String> {
-    let device =
-        cib.root_element().path(&["configuration", "resources"]).and_then(|all| all.find_id(WATCHDOG));
-    let list =
-        device.into_iter().flat_map(Element::descendants).find(|e| e.attr("name") == Some("pcmk_host_list"));
-    list.and_then(|pair| pair.attr("value")).map(fencer::hosts).unwrap_or_default()
-}
+use super::{DAEMON, Fences};
+use crate::common::watchdog::{Wait, listed_nodes};
+use crate::common::{Effects, Shared};
 
 impl Fences {
-    pub fn handle_watchdog(&mut self, cx: &mut Context<'_>, sbd: Sbd) {
-        cx.controller.set_watchdog(sbd.runs);
+    pub fn handle_watchdog(&mut self, shared: &Shared, effects: &mut Effects, sbd: Sbd) {
         if let Some(relevant) = self.awaits_watchdog.take() {
-            self.set_fencing(cx, &relevant, sbd);
+            self.set_fencing(shared, effects, &relevant, sbd);
         }
     }
 
     /// Which nodes self-fence, and how soon. A node whose own watchdog is misconfigured does not rely on any other node's.
-    pub(super) fn watchdog_settings(&mut self, cx: &mut Context<'_>, cib: &Document, sbd: Sbd) -> Settings {
-        let wait = Wait::of(cib, cx.moment());
+    pub(super) fn watchdog_settings(
+        &mut self,
+        shared: &Shared,
+        effects: &mut Effects,
+        cib: &Document,
+        sbd: Sbd,
+    ) -> Settings {
+        let wait = Wait::of(cib, shared.moment());
         let watchdog_ms = wait.map_or(0, |wait| wait.ms(sbd));
-        let remote_nodes = remote_node_names(cx);
+        let remote_nodes = remote_node_names(shared);
         let mut settings =
             Settings { watchdog_ms, watchdog_nodes: listed_nodes(cib), remote_nodes, ..Settings::default() };
         let objection =
-            wait.filter(|_| settings.lists(&cx.identity.name)).and_then(|wait| wait.objection(sbd));
+            wait.filter(|_| settings.lists(&shared.identity.name)).and_then(|wait| wait.objection(sbd));
         if let Some(objection) = objection {
             settings.watchdog_ms = 0;
             let text = format!(
@@ -97,56 +41,18 @@ impl Fences {
                  fenced after stonith-watchdog-timeout, and will not assume so of other nodes. See pcs \
                  stonith sbd status, or: pcs property set stonith-watchdog-timeout=0"
             );
-            cx.log.error(DAEMON, &text);
+            effects.error(DAEMON, &text);
         }
         self.objection = objection;
         settings
     }
 
     /// Sets or removes this node's attribute. Before it has joined a cluster with quorum, its copy of the CIB may be an old one.
-    pub(super) fn publish_watchdog_state(&mut self, cx: &mut Context<'_>) {
-        let may_write = cx.controller.expects_copy() && cx.controller.is_quorate();
+    pub(super) fn publish_watchdog_state(&mut self, shared: &Shared, effects: &mut Effects) {
+        let may_write = shared.controller.expects_copy() && shared.controller.is_quorate();
         if may_write && self.awaits_watchdog.is_none() && !self.is_objection_published {
             self.is_objection_published = true;
-            cx.set_node_attribute(None, NO_WATCHDOG, self.objection);
-        }
-    }
-}
-
-/// `stonith-watchdog-timeout`, if the cluster relies on this node's watchdog.
-pub(crate) fn watchdog_timeout_of(cx: &Context<'_>, node: &str) -> Option<String> {
-    let timeout = configured(&cx.options()).filter(|text| Wait::parse(text).is_some())?.to_string();
-    Settings { watchdog_nodes: listed_nodes(cx.cib), ..Settings::default() }.lists(node).then_some(timeout)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The rules are those of Pacemaker Explained for `stonith-watchdog-timeout`.
-    #[test]
-    fn the_wait_must_cover_the_sbd_timeout() {
-        for (value, runs, timeout_ms, expected) in [
-            ("0", true, Some(5_000), None),
-            ("-0", true, Some(5_000), None),
-            ("10", true, Some(5_000), Some((10_000, true))),
-            ("10s", true, None, Some((10_000, true))),
-            ("10s", false, Some(5_000), Some((10_000, false))),
-            ("3s", true, Some(5_000), Some((3_000, false))),
-            ("-1", true, Some(7_000), Some((14_000, true))),
-            ("-1", true, None, Some((0, false))),
-        ] {
-            let cib = format!(
-                "<cib><configuration><crm_config><cluster_property_set><nvpair name='stonith-watchdog-timeout' \
-                 value='{value}'/></cluster_property_set></crm_config></configuration></cib>"
-            );
-            let now = Moment { epoch_s: 0, zone: Default::default() };
-            let (wait, sbd) = (Wait::of(&Document::parse(&cib).unwrap(), now), Sbd { runs, timeout_ms });
-            assert_eq!(
-                wait.map(|wait| (wait.ms(sbd), wait.objection(sbd).is_none())),
-                expected,
-                "{value} {sbd:?}"
-            );
+            effects.set_node_attribute(None, NO_WATCHDOG, self.objection);
         }
     }
 }

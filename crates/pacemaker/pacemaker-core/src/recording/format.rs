@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use base::iso8601::Zone;
-use cib::{Epochs, Kept, Lineage, State};
+use cib::{Lineage, State};
 use controller::Age;
 use executor::OwnAgents;
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
-use crate::core::{Config, Identity, Now};
-use crate::input::Input;
-use crate::start_params::Start;
+use crate::interface::encoding::{maybe, text};
+use crate::interface::{Config, Identity, Input, Now, Start};
 
 /// Version of the format.
 pub(crate) const FORMAT: u32 = 1;
@@ -118,73 +117,5 @@ impl Beginning {
     pub fn state(&self) -> State {
         let base = self.base.clone().map(std::sync::Arc::new);
         State { cib: self.cib.clone(), lineage: Lineage::parse(&self.lineage), base }
-    }
-}
-
-/// [`Kept`] in a recording.
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Kept")]
-pub(crate) struct KeptOnDisk {
-    epochs: Epochs,
-}
-
-/// Swaps single and double quotes, so that JSON need not escape the XML's. The result is still valid XML, and swapping again
-/// restores the text.
-fn swap_quotes(text: &str) -> String {
-    let turn = |c| match c {
-        '"' => '\'',
-        '\'' => '"',
-        c => c,
-    };
-    text.chars().map(turn).collect()
-}
-
-fn read<E: serde::de::Error>(text: &str) -> Result<Document, E> {
-    Document::parse(&swap_quotes(text)).map_err(|error| E::custom(format!("its XML is corrupt: {error}")))
-}
-
-/// A document as text.
-pub(crate) mod text {
-    use serde::{Deserialize, Deserializer, Serializer};
-
-    use super::{Document, read, swap_quotes};
-
-    pub fn serialize<S: Serializer>(document: &Document, to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_str(&swap_quotes(&document.to_text()))
-    }
-
-    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Document, D::Error> {
-        read(&String::deserialize(from)?)
-    }
-}
-
-/// A document as text, if there is one.
-pub(crate) mod maybe {
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    use super::{Document, read, swap_quotes};
-
-    pub fn serialize<S: Serializer>(document: &Option<Document>, to: S) -> Result<S::Ok, S::Error> {
-        document.as_ref().map(|document| swap_quotes(&document.to_text())).serialize(to)
-    }
-
-    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Document>, D::Error> {
-        Option::<String>::deserialize(from)?.map(|text| read(&text)).transpose()
-    }
-}
-
-/// A user's groups, in the notation of the messages between nodes.
-pub(crate) mod group_names {
-    use pacemaker_wire::own::Value;
-    use pacemaker_wire::own::cib::GroupNames;
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    pub fn serialize<S: Serializer>(names: &Option<Vec<String>>, to: S) -> Result<S::Ok, S::Error> {
-        names.clone().map(|names| GroupNames(names).encode()).serialize(to)
-    }
-
-    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>, D::Error> {
-        let text = Option::<String>::deserialize(from)?;
-        Ok(text.and_then(|text| GroupNames::decode(&text)).map(|names| names.0))
     }
 }

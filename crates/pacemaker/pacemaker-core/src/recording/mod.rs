@@ -5,7 +5,7 @@
 //! even if the scheduler has changed since, and although digests of redacted parameters cannot be recomputed. [`Replay`]
 //! also runs the current scheduler and reports where it differs.
 
-pub(crate) mod format;
+mod format;
 mod recorder;
 mod replay;
 mod secrets;

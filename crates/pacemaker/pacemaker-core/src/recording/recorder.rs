@@ -5,13 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::iso8601::Zone;
 use cib::State;
 
-use crate::core::{Config, Identity, Now};
-use crate::input::Input;
-use crate::output::Output;
+use crate::interface::{Config, Identity, Input, Now, Output, Start};
 use crate::recording::format::{Beginning, FORMAT, Line};
 use crate::recording::secrets::Secrets;
 use crate::recording::text;
-use crate::start_params::Start;
 
 /// The core's initial state.
 #[derive(Debug, Clone, Copy)]

@@ -7,12 +7,11 @@ use executor::OwnAgents;
 use scheduler::digest::HIDDEN_DIGEST;
 use xml::Document;
 
-use crate::core::{Identity, Now, Pacemaker};
-use crate::input::Input;
-use crate::output::Output;
+use crate::interface::{Identity, Input, Now, Output};
 use crate::recording::format::{Beginning, FORMAT, Head, Line, Time};
 use crate::recording::secrets::{self, Secrets};
 use crate::recording::text;
+use crate::router::Pacemaker;
 
 /// Maximum outputs shown for a difference.
 const SHOWN_MAX: usize = 8;

@@ -10,9 +10,8 @@ use cib_model::nvset::NvPair;
 use cib_model::secrets::FREE_TEXT_ATTRIBUTES;
 use xml::{Document, NodeId};
 
-use crate::input::Input;
-use crate::remote_nodes::LinkEvent;
-use crate::start_params::Start;
+use crate::common::malformed;
+use crate::interface::{Input, LinkEvent, Start};
 
 /// Marks a value that is stored in a separate file; the marker itself is not secret.
 const KEPT_ELSEWHERE: &str = "lrm://";
@@ -174,7 +173,7 @@ impl Secrets {
             }
             // Malformed text may contain anything. The core only salvages an action from it, without parameters.
             Input::Unreadable { text, .. } => {
-                *text = crate::malformed::salvage(text).map(|order| order.to_text()).unwrap_or_default();
+                *text = malformed::salvage(text).map(|order| order.to_text()).unwrap_or_default();
             }
             Input::Link { event: LinkEvent::Message(message), .. } => {
                 self.hide(message);

@@ -3,12 +3,8 @@
 use executor::{Operation, is_meta};
 use xml::{Document, Element};
 
-use crate::clients::{Answer, Service};
-use crate::input::Input;
-use crate::output::{Group, Output};
+use crate::interface::{Answer, Group, Input, LinkEvent, Output, Restored, Service};
 use crate::recording::secrets::Secrets;
-use crate::remote_nodes::LinkEvent;
-use crate::restart::Restored;
 
 /// Attributes that summarize a message, in the order shown.
 const SUMMARY_ATTRIBUTES: [&str; 20] = [
