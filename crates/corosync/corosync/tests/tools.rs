@@ -101,3 +101,30 @@ fn tools_and_daemons_match_upstream() {
         assert_eq!(&answers(&ring), first_answers, "a C program on {kind}");
     }
 }
+
+/// Both tools ask the same daemon, with and without quorum.
+#[test]
+fn the_quorum_status_matches_upstream() {
+    let compare = |ring: &Ring, exit: &str| {
+        let ours = ring.own_tools(1);
+        for options in ["-s", "-s -p -H", "-s -a -i", "-s -o n"] {
+            let line = format!("T/corosync-quorumtool {options}");
+            let [ours, theirs] = [ours.as_path(), Path::new(DEBIAN)].map(|tools| {
+                let text = typed(ring, &line, tools);
+                text.lines().filter(|line| !line.starts_with("Date:")).collect::<Vec<_>>().join("\n")
+            });
+            assert_eq!(ours, theirs, "{line}");
+            assert!(ours.ends_with(exit), "{ours}");
+        }
+    };
+
+    for kinds in ["do", "od"] {
+        let Some(mut ring) = Ring::new(kinds, 2, " token: 1000") else { return };
+        ring.up();
+        compare(&ring, "exit status 0");
+
+        ring.kill(2);
+        ring.wait_members(&[1], &[1]);
+        compare(&ring, "exit status 2");
+    }
+}
