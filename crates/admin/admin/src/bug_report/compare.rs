@@ -1,93 +1,169 @@
-//! Compares the nodes of a report. A file that is identical on all nodes is stored once.
+//! Compares the files that should be the same on all nodes. The copies of each are grouped by content.
 
-use std::fs;
-use std::os::unix::fs::symlink;
+use std::cmp::Reverse;
+use std::io::ErrorKind;
 use std::path::Path;
-use std::process::Command;
 
-const FILES: [&str; 4] = ["members.txt", CIB, "crm_mon.txt", "sysinfo.txt"];
+use xml::Document;
+
 const CIB: &str = "cib.xml";
+const COMPARED: [&str; 4] = ["members.txt", CIB, "crm_mon.txt", "sysinfo.txt"];
+/// Attributes of the CIB that depend on the moment at which a node stored its copy.
+const VOLATILE: [&str; 7] = [
+    "cib-last-written",
+    "num_updates",
+    "have-quorum",
+    "dc-uuid",
+    "update-origin",
+    "update-client",
+    "update-user",
+];
+const CONTEXT_LINES: usize = 3;
 
-/// Compares the nodes' directories and returns a summary.
+/// What a node has of a file.
+#[derive(PartialEq, Eq)]
+enum Content {
+    Text(String),
+    Missing,
+    Unreadable(String),
+}
+
+/// The nodes whose copies are equal.
+struct Group<'a> {
+    content: Content,
+    nodes: Vec<&'a str>,
+}
+
+/// Describes which nodes agree about each file, and how the others differ. `base` has a directory for each node.
 pub fn nodes(base: &Path, nodes: &[String]) -> String {
-    let mut text = String::new();
-    for file in FILES {
-        text += &format!("Diff {file}... ");
-        let with: Vec<&String> = nodes.iter().filter(|node| base.join(node).join(file).exists()).collect();
-        let Some((first, others)) = with.split_first() else {
-            text += &format!("no {}/*/{file} :/\n", base.display());
-            continue;
-        };
-        let paths = |node: &str| (base.join(first).join(file), base.join(node).join(file));
-        let differences: Vec<String> = others
-            .iter()
-            .map(|node| paths(node))
-            .filter_map(
-                |(one, other)| if file == CIB { of_cibs(&one, &other) } else { of_texts(&one, &other) },
-            )
-            .collect();
-        let missing = nodes.iter().filter(|node| !with.contains(node));
-        let missing: String = missing.map(|node| format!("{node}/{file} does not exist\n")).collect();
-        if differences.is_empty() && missing.is_empty() {
-            text += "OK\n";
-            if file != CIB {
-                keep_once(base, nodes, file);
-            }
-        } else {
-            text += &format!("\n{missing}{}\n", differences.concat());
+    COMPARED.iter().map(|file| describe(file, &groups(base, nodes, file))).collect()
+}
+
+/// The largest group is the first.
+fn groups<'a>(base: &Path, nodes: &'a [String], file: &str) -> Vec<Group<'a>> {
+    let mut groups: Vec<Group<'a>> = Vec::new();
+    for node in nodes {
+        let content = read(&base.join(node), file);
+        match groups.iter_mut().find(|group| group.content == content) {
+            Some(group) => group.nodes.push(node),
+            None => groups.push(Group { content, nodes: vec![node] }),
         }
     }
-    text
+
+    groups.sort_by_key(|group| Reverse(group.nodes.len()));
+    groups
 }
 
-fn of_texts(one: &Path, other: &Path) -> Option<String> {
-    if fs::read(one).ok()? == fs::read(other).ok()? {
-        return None;
+fn read(directory: &Path, file: &str) -> Content {
+    let text = match std::fs::read(directory.join(file)) {
+        Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+        Err(error) if error.kind() == ErrorKind::NotFound => return Content::Missing,
+        Err(error) => return Content::Unreadable(error.to_string()),
+    };
+
+    // A damaged CIB is compared as it is.
+    if file == CIB
+        && let Ok(cib) = Document::parse(&text)
+    {
+        return Content::Text(normalized(cib));
     }
-    let output = Command::new("diff").arg("-u").args([one, other]).output();
-    let text = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
-    Some(text.unwrap_or_else(|_| format!("{} and {} differ\n", one.display(), other.display())))
+    Content::Text(text)
 }
 
-/// The difference between two CIB files.
-fn of_cibs(one: &Path, other: &Path) -> Option<String> {
-    let read = |path: &Path| pacemaker_client::read_document(path);
-    match (read(one), read(other)) {
-        (Ok(one), Ok(other)) => cib::make_patchset(&one, &other).map(|patch| patch.to_pretty()),
-        _ => of_texts(one, other),
+/// The configuration and its version, in one layout and with sorted attributes.
+fn normalized(mut cib: Document) -> String {
+    let root = cib.root();
+    for name in VOLATILE {
+        cib.remove_attr(root, name);
     }
+    if let Some(status) = cib.child(root, "status") {
+        cib.remove(status);
+    }
+
+    let elements: Vec<_> = cib.root_element().descendants().map(xml::Element::id).collect();
+    for element in elements.into_iter().chain([root]) {
+        cib.sort_attrs(element);
+    }
+    cib.to_pretty()
 }
 
-/// Moves one copy to the top directory and replaces the nodes' copies by links.
-fn keep_once(base: &Path, nodes: &[String], file: &str) {
-    for (number, node) in nodes.iter().enumerate() {
-        let path = base.join(node).join(file);
-        let moved = if number == 0 { fs::rename(&path, base.join(file)) } else { fs::remove_file(&path) };
-        // If the link fails, the file is still in the top directory.
-        let _ = moved.and_then(|()| symlink(Path::new("..").join(file), &path));
+/// Lists the groups. Each version of the file is shown as its difference from the most common one.
+fn describe(file: &str, groups: &[Group<'_>]) -> String {
+    if let [Group { content: Content::Text(_), .. }] = groups {
+        return format!("Diff {file}... OK\n");
     }
+
+    let mut report = format!("Diff {file}...\n");
+    let mut common = None;
+    for group in groups {
+        let nodes = group.nodes.join(", ");
+        report += &match (&group.content, common) {
+            (Content::Missing, _) => format!("Missing on {nodes}\n"),
+            (Content::Unreadable(reason), _) => format!("Unreadable for {nodes}: {reason}\n"),
+            (Content::Text(text), None) => {
+                common = Some(text);
+                format!("Reference version on {nodes}\n")
+            }
+            (Content::Text(text), Some(common)) => {
+                format!("Different version on {nodes}:\n{}", base::diff::unified(common, text, CONTEXT_LINES))
+            }
+        };
+    }
+    report + "\n"
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
-    #[test]
-    fn same_files_are_kept_once_and_others_are_compared() {
-        let scratch = tempfile::tempdir().unwrap();
-        let base = scratch.path().join("report");
-        let names = ["n1".to_owned(), "n2".to_owned()];
-        for name in &names {
-            fs::create_dir_all(base.join(name)).unwrap();
-            fs::write(base.join(name).join("members.txt"), "n1 n2\n").unwrap();
-            fs::write(base.join(name).join("sysinfo.txt"), format!("Kernel of {name}\n")).unwrap();
+    /// The comparison of the nodes n1, n2 … with these copies of one file.
+    fn compared(file: &str, copies: &[Option<&str>]) -> String {
+        let base = tempfile::tempdir().unwrap();
+        let names: Vec<String> = (1..=copies.len()).map(|number| format!("n{number}")).collect();
+        for (name, copy) in names.iter().zip(copies) {
+            fs::create_dir(base.path().join(name)).unwrap();
+            if let Some(text) = copy {
+                fs::write(base.path().join(name).join(file), text).unwrap();
+            }
         }
-        fs::write(base.join("n1/crm_mon.txt"), "x").unwrap();
-        let text = nodes(&base, &names);
-        assert!(text.contains("Diff members.txt... OK\n"), "{text}");
-        assert!(text.contains("Kernel of n2") && text.contains("n2/crm_mon.txt does not exist"), "{text}");
-        assert!(text.contains("Diff cib.xml... no "), "{text}");
-        assert_eq!(fs::read_to_string(base.join("n2/members.txt")).unwrap(), "n1 n2\n");
-        assert!(base.join("members.txt").is_file() && base.join("n1/members.txt").is_symlink());
+
+        let text = nodes(base.path(), &names);
+        assert_eq!(base.path().read_dir().unwrap().count(), names.len(), "the files stay with their nodes");
+        text
+    }
+
+    #[test]
+    fn equal_copies_are_ok_and_absent_ones_are_not() {
+        let text = compared("members.txt", &[Some("n1 n2\n"), Some("n1 n2\n")]);
+        assert!(text.starts_with("Diff members.txt... OK\nDiff cib.xml...\nMissing on n1, n2\n"), "{text}");
+    }
+
+    #[test]
+    fn each_version_is_compared_once_with_the_most_common_one() {
+        let copies = [Some("a\n"), Some("b\n"), None, Some("b\n"), Some("a\n"), Some("b\n")];
+        let text = compared("sysinfo.txt", &copies);
+        let expected = "Diff sysinfo.txt...\nReference version on n2, n4, n6\n\
+                        Different version on n1, n5:\n@@ -1 +1 @@\n-b\n+a\nMissing on n3\n\n";
+        assert!(text.ends_with(expected), "{text}");
+    }
+
+    #[test]
+    fn only_the_configuration_and_the_version_of_a_cib_count() {
+        let cib =
+            "<cib epoch='3' num_updates='0'><configuration><node id='1' uname='a'/></configuration></cib>";
+        let same = "<cib cib-last-written='now' num_updates='7' dc-uuid='2' epoch='3'>\n <configuration>\n  \
+                    <node uname='a' id='1'/>\n </configuration>\n <status><node_state id='1'/></status>\n</cib>\n";
+        let text = compared(CIB, &[Some(cib), Some(same)]);
+        assert!(text.contains("Diff cib.xml... OK\n"), "{text}");
+
+        for other in [cib.replace("'a'", "'b'"), cib.replace("'3'", "'4'"), cib.replace("</cib>", "")] {
+            let text = compared(CIB, &[Some(cib), Some(&other)]);
+            assert!(
+                text.contains("Diff cib.xml...\nReference version on n1\nDifferent version on n2:"),
+                "{text}"
+            );
+        }
     }
 }
