@@ -16,6 +16,7 @@ pub mod render;
 pub mod script;
 pub mod secrets;
 pub mod select;
+mod shortcut;
 
 use std::collections::HashMap;
 

@@ -4,5 +4,6 @@
 
 mod common;
 mod declared;
+mod notations;
 mod round_trip;
 mod statements;

@@ -4,39 +4,9 @@ use xml::Document;
 
 use super::words::{Parsed, Words, one_of};
 use super::{description, set};
-use crate::Problem;
+use crate::{Problem, shortcut};
 
 const RIGHTS: &[&str] = &["read", "write", "deny"];
-
-/// The abbreviations of XPath expressions. Each part takes one argument in place of `@@`; a second part is optional.
-pub(crate) const SHORTCUTS: &[(&str, &[&str])] = &[
-    ("meta", &["//primitive[@id='@@']/meta_attributes", "/nvpair[@name='@@']"]),
-    ("params", &["//primitive[@id='@@']/instance_attributes", "/nvpair[@name='@@']"]),
-    ("utilization", &["//primitive[@id='@@']/utilization"]),
-    ("location", &["//rsc_location[@id='cli-prefer-@@' and @rsc='@@']"]),
-    ("property", &["//crm_config/cluster_property_set", "/nvpair[@name='@@']"]),
-    ("nodeattr", &["//nodes/node/instance_attributes", "/nvpair[@name='@@']"]),
-    ("nodeutil", &["//nodes/node/utilization", "[@uname='@@']"]),
-    ("node", &["//nodes/node", "[@uname='@@']"]),
-    ("status", &["/cib/status"]),
-    ("cib", &["/cib"]),
-];
-
-/// The XPath expression of a shortcut; `None` if the arguments do not fit it.
-pub(crate) fn expand_shortcut(parts: &[&str], arguments: &[&str]) -> Option<String> {
-    let mut arguments = arguments.iter();
-    let mut xpath = String::new();
-    for part in parts {
-        if !part.contains("@@") {
-            xpath.push_str(part);
-        } else if let Some(argument) = arguments.next() {
-            xpath.push_str(&part.replace("@@", argument));
-        } else {
-            break;
-        }
-    }
-    (!xpath.is_empty() && arguments.next().is_none() && !xpath.contains("''")).then_some(xpath)
-}
 
 /// `<id> [description=<text>] {{read|write|deny} [$id=<id>] [description=<text>] <what>...}...`
 pub(super) fn role(words: &mut Words<'_>, xml: &mut Document) -> Parsed {
@@ -78,8 +48,7 @@ fn subjects(words: &mut Words<'_>) -> Parsed<Vec<Vec<(&'static str, String)>>> {
             }
             (name, _) => {
                 let arguments: Vec<&str> = word.split(':').skip(1).collect();
-                let parts = SHORTCUTS.iter().find(|(shortcut, _)| *shortcut == name);
-                let xpath = parts.and_then(|(_, parts)| expand_shortcut(parts, &arguments));
+                let xpath = shortcut::to_xpath(name, &arguments);
                 ("xpath", xpath.ok_or_else(|| words.error_in_previous(EXPECTED))?)
             }
         };

@@ -1,9 +1,9 @@
-//! Constraints and their resource sets.
+//! Constraints.
 
-use xml::{Document, NodeId};
+use xml::Document;
 
 use super::words::{Parsed, Words, labelled_score, one_of, score};
-use super::{Notation, ROLES, rules, set};
+use super::{Notation, ROLES, resource_sets, rules, set};
 use crate::Problem;
 
 const ACTIONS: &[&str] = &["start", "stop", "promote", "demote"];
@@ -15,11 +15,11 @@ const LOSS_POLICIES: &[&str] = &["stop", "demote", "fence", "freeze"];
 pub(crate) const EXPLICIT_SET: &str = "_rsc_set_";
 
 /// How a kind of constraint lists its resources.
-struct Grammar {
+pub(super) struct Grammar {
     /// The attributes for the resources of a constraint without sets.
     plain: &'static [&'static str],
     /// The attribute that follows a resource after a colon, and its values.
-    suffix: (&'static str, &'static [&'static str]),
+    pub suffix: (&'static str, &'static [&'static str]),
     /// The constraint's own options, which end the list.
     options: &'static [&'static str],
 }
@@ -130,23 +130,7 @@ fn resources(words: &mut Words<'_>, xml: &mut Document, grammar: &Grammar) -> Pa
         }
         return Ok(Notation::Words);
     }
-    let mut sets = Sets {
-        xml,
-        grammar,
-        bracket: None,
-        sequential: true,
-        require_all: true,
-        members: Vec::new(),
-        suffix: None,
-    };
-    for _ in 0..count {
-        let word = words.any("a resource")?;
-        sets.add_word(words, word)?;
-    }
-    if let Some(bracket) = sets.bracket {
-        return Err(words.error(Problem::Expected(if bracket == '(' { "')'" } else { "']'" })));
-    }
-    sets.finish();
+    resource_sets::append(words, count, grammar, xml)?;
     if xml.child(xml.root(), "resource_set").is_none() {
         return Err(words.error(Problem::Expected("a resource")));
     }
@@ -154,7 +138,7 @@ fn resources(words: &mut Words<'_>, xml: &mut Document, grammar: &Grammar) -> Pa
 }
 
 /// Splits `<resource>[:<role or action>]`, which is part of the previous word.
-fn member<'w>(
+pub(super) fn member<'w>(
     words: &Words<'w>,
     text: &'w str,
     grammar: &Grammar,
@@ -162,75 +146,5 @@ fn member<'w>(
     match text.split_once(':') {
         Some((id, suffix)) => Ok((words.valid_id(id)?, Some(words.valid_choice(suffix, grammar.suffix.1)?))),
         None => Ok((words.valid_id(text)?, None)),
-    }
-}
-
-/// Collects resource sets. A new set starts at each bracket, and wherever the role or action changes.
-struct Sets<'a, 'w> {
-    xml: &'a mut Document,
-    grammar: &'a Grammar,
-    bracket: Option<char>,
-    sequential: bool,
-    require_all: bool,
-    members: Vec<&'w str>,
-    suffix: Option<&'static str>,
-}
-
-impl<'w> Sets<'_, 'w> {
-    /// Adds the previous word. Brackets need no spaces around them.
-    fn add_word(&mut self, words: &Words<'w>, word: &'w str) -> Parsed {
-        let mut text = word;
-        if let Some(rest) = word.strip_prefix(['(', '[']) {
-            if self.bracket.is_some() {
-                return Err(words.error_in_previous(Problem::Expected(
-                    "a closing bracket, because sets cannot be nested",
-                )));
-            }
-            self.finish();
-            self.bracket = word.chars().next();
-            (self.sequential, self.require_all, text) = (false, self.bracket == Some('('), rest);
-        }
-        let inner = text.strip_suffix([')', ']']).unwrap_or(text);
-        match inner.split_once('=') {
-            Some(("sequential", value)) => self.sequential = words.valid_boolean(value)?,
-            Some(("require-all", value)) => self.require_all = words.valid_boolean(value)?,
-            Some(_) => return Err(words.error_in_previous(Problem::Unexpected)),
-            None if inner == EXPLICIT_SET || (inner.is_empty() && !word.is_empty()) => {}
-            None => {
-                let (id, suffix) = member(words, inner, self.grammar)?;
-                if suffix != self.suffix {
-                    self.finish();
-                }
-                self.suffix = suffix;
-                self.members.push(id);
-            }
-        }
-        if inner.len() < text.len() {
-            if self.bracket.take() != Some(if text.ends_with(')') { '(' } else { '[' }) {
-                return Err(words.error_in_previous(Problem::Unexpected));
-            }
-            self.finish().ok_or_else(|| words.error_in_previous(Problem::EmptySet))?;
-            (self.sequential, self.require_all) = (true, true);
-        }
-        Ok(())
-    }
-
-    /// Ends the current set, if it has members.
-    fn finish(&mut self) -> Option<NodeId> {
-        self.members.first()?;
-        let attributes = [
-            (!self.require_all).then_some(("require-all", "false")),
-            (!self.sequential).then_some(("sequential", "false")),
-            self.suffix.map(|value| (self.grammar.suffix.0, value)),
-        ];
-        let set = self.xml.append_with(
-            self.xml.root(),
-            "resource_set",
-            &Vec::from_iter(attributes.into_iter().flatten()),
-        );
-        for id in self.members.drain(..) {
-            self.xml.append_with(set, "resource_ref", &[("id", id)]);
-        }
-        Some(set)
     }
 }

@@ -5,6 +5,7 @@ mod access;
 mod alerts;
 mod cluster;
 mod constraints;
+mod resource_sets;
 mod resources;
 mod rules;
 mod sets;
@@ -16,7 +17,6 @@ use crate::object::{MEMBER, is_member};
 use crate::script::Statement;
 use crate::{Environment, Error, Kind, Object};
 
-pub(crate) use access::{SHORTCUTS, expand_shortcut};
 pub(crate) use cluster::apply_to_all_nodes;
 pub(crate) use constraints::EXPLICIT_SET;
 pub(crate) use resources::check_operation_attribute;

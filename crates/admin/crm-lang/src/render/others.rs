@@ -9,8 +9,7 @@ use super::clauses::OF_NODES_AND_ALERTS;
 use super::text::needs_quotes;
 use super::{Part, Writer, Written};
 use crate::compare::level_target;
-use crate::object::is_valid_id;
-use crate::parse::{SHORTCUTS, expand_shortcut};
+use crate::shortcut;
 
 impl Writer<'_> {
     /// `<id>:`, or `$id="<id>"` if the id needs quotes.
@@ -98,7 +97,7 @@ impl Writer<'_> {
             self.out.clause().keyword(permission.attr("kind")?);
             self.id_if_referenced(permission);
             self.attributes(permission, &["description"]);
-            match permission.attr("xpath").map(|xpath| (xpath, shortcut(xpath))) {
+            match permission.attr("xpath").map(|xpath| (xpath, shortcut::from_xpath(xpath))) {
                 Some((_, Some((name, arguments)))) => {
                     self.out.keyword(name);
                     for argument in arguments {
@@ -169,18 +168,4 @@ impl Writer<'_> {
         self.out.push(if needs_braces { " }" } else { "" });
         Some(())
     }
-}
-
-/// The shortcut that stands for an XPath expression, with its arguments.
-fn shortcut(xpath: &str) -> Option<(&'static str, Vec<&str>)> {
-    let literals: Vec<&str> = xpath.split('\'').skip(1).step_by(2).collect();
-    // `location` has its argument twice, first with a prefix.
-    let candidates = [literals.as_slice(), literals.get(1..).unwrap_or_default()];
-    SHORTCUTS.iter().find_map(|(name, parts)| {
-        let fits = |arguments: &&[&str]| {
-            arguments.iter().all(|argument| is_valid_id(argument))
-                && expand_shortcut(parts, arguments).as_deref() == Some(xpath)
-        };
-        candidates.into_iter().find(fits).map(|arguments| (*name, arguments.to_vec()))
-    })
 }
