@@ -44,11 +44,20 @@ pub(crate) fn parse(
     };
     let mut table: Vec<Opt> = long.iter().map(|(name, letter)| entry(*letter, *name)).collect();
     table.extend(short.chars().filter(|letter| *letter != ':').map(|letter| entry(letter, "")));
+    parse_table(program, words, &table)
+}
 
+/// Parses `words` according to a table in which each option has a letter.
+pub(crate) fn parse_table(
+    program: &'static str,
+    words: &[OsString],
+    table: &[Opt],
+) -> Result<Arguments, UsageError> {
+    let has_long_options = table.iter().any(|option| !option.long.is_empty());
     let text = |value: OsString| value.to_string_lossy().into_owned();
     let mut arguments = Arguments::default();
-    for argument in Parser::new(&table, Syntax::GETOPT, words) {
-        match argument.map_err(|error| in_words_of_getopt(program, error, !long.is_empty()))? {
+    for argument in Parser::new(table, Syntax::GETOPT, words) {
+        match argument.map_err(|error| in_words_of_getopt(program, error, has_long_options))? {
             Argument::Word(word) => arguments.words.push(text(word)),
             Argument::Option(option, value) => {
                 arguments

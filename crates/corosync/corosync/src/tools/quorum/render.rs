@@ -3,8 +3,8 @@
 use base::NodeId;
 use corosync_client::{NodeInfo, info_flags};
 
+use super::command_line::{Order, Style};
 use super::status::{Member, Status};
-use super::{Options, Order};
 
 const FLAG_NAMES: [(u32, &str); 7] = [
     (info_flags::TWO_NODE, "2Node "),
@@ -25,22 +25,22 @@ struct Row {
 }
 
 /// The output of `-s`.
-pub(super) fn status(status: &Status, options: &Options) -> String {
-    let summary = section("Quorum information", &summary(status, options));
+pub(super) fn status(status: &Status, style: &Style) -> String {
+    let summary = section("Quorum information", &summary(status, style));
     match &status.local {
         Some(local) => {
             let votes = section("Votequorum information", &votes(local));
-            format!("{summary}\n{votes}{}", members(status, options))
+            format!("{summary}\n{votes}{}", members(status, style))
         }
         None => summary,
     }
 }
 
 /// The output of `-l`.
-pub(super) fn members(status: &Status, options: &Options) -> String {
+pub(super) fn members(status: &Status, style: &Style) -> String {
     let mut rows: Vec<(&Member, Row)> =
-        status.members.iter().map(|member| (member, member_row(member, options))).collect();
-    match options.order {
+        status.members.iter().map(|member| (member, member_row(member, style))).collect();
+    match style.order {
         Order::Address => {}
         Order::Id => rows.sort_by_key(|(member, _)| member.id),
         Order::Name => rows.sort_by(|(_, a), (_, b)| a.name.cmp(&b.name)),
@@ -58,11 +58,11 @@ pub(super) fn members(status: &Status, options: &Options) -> String {
 
     let has_device = status.members.iter().any(|member| registered(member).is_some());
     if has_device && let Some(local) = &status.local {
-        table.push(device_row(local, options));
+        table.push(device_row(local, style));
     }
 
     let line = |Row { id, votes, device, name }: &Row| match status.local {
-        Some(_) if has_device || options.machine => format!("{id:>10} {votes:>10} {device:>10} {name}"),
+        Some(_) if has_device || style.machine => format!("{id:>10} {votes:>10} {device:>10} {name}"),
         Some(_) => format!("{id:>10} {votes:>10} {name}"),
         None => format!("{id:>10} {name}"),
     };
@@ -74,7 +74,7 @@ fn section(title: &str, lines: &[String]) -> String {
     format!("{title}\n{}\n{}\n", "-".repeat(title.len()), lines.join("\n"))
 }
 
-fn summary(status: &Status, options: &Options) -> [String; 6] {
+fn summary(status: &Status, style: &Style) -> [String; 6] {
     let (node, ring) = match &status.local {
         Some(local) => (local.node, format!("{:x}.{:x}", status.ring.node.0, status.ring.sequence)),
         None => (NodeId::NONE, format!("{:x}", status.ring.sequence)),
@@ -83,7 +83,7 @@ fn summary(status: &Status, options: &Options) -> [String; 6] {
         format!("Date:             {}", status.date),
         format!("Quorum provider:  {}", status.provider.as_deref().unwrap_or("Not configured")),
         format!("Nodes:            {}", status.members.len()),
-        format!("Node ID:          {}", id_text(node, options)),
+        format!("Node ID:          {}", id_text(node, style)),
         format!("Ring ID:          {ring}"),
         format!("Quorate:          {}", if status.is_quorate { "Yes" } else { "No" }),
     ]
@@ -102,9 +102,9 @@ fn votes(local: &NodeInfo) -> [String; 5] {
     ]
 }
 
-fn member_row(member: &Member, options: &Options) -> Row {
+fn member_row(member: &Member, style: &Style) -> Row {
     Row {
-        id: id_text(member.id, options),
+        id: id_text(member.id, style),
         votes: member.info.as_ref().map_or(0, |info| info.votes).to_string(),
         device: registered(member).map_or_else(|| "NR".to_owned(), device_state),
         name: member.names.join(", "),
@@ -112,13 +112,13 @@ fn member_row(member: &Member, options: &Options) -> Row {
 }
 
 /// The quorum device, with the votes that it gives to the local node.
-fn device_row(local: &NodeInfo, options: &Options) -> Row {
+fn device_row(local: &NodeInfo, style: &Style) -> Row {
     let (votes, name) = if has(local, info_flags::DEVICE_CAST_VOTE) {
         (local.device_votes, local.device_name.clone())
     } else {
         (0, format!("{} (votes {})", local.device_name, local.device_votes))
     };
-    Row { id: id_text(NodeId::NONE, options), votes: votes.to_string(), device: String::new(), name }
+    Row { id: id_text(NodeId::NONE, style), votes: votes.to_string(), device: String::new(), name }
 }
 
 /// The votes of a member on which a quorum device is registered.
@@ -140,6 +140,6 @@ fn has(info: &NodeInfo, flag: u32) -> bool {
     info.flags & flag != 0
 }
 
-fn id_text(id: NodeId, options: &Options) -> String {
-    if options.hex { format!("0x{id:08x}") } else { id.to_string() }
+fn id_text(id: NodeId, style: &Style) -> String {
+    if style.hex { format!("0x{id:08x}") } else { id.to_string() }
 }

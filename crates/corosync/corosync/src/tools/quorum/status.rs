@@ -7,9 +7,9 @@ use base::NodeId;
 use corosync_client::{Cfg, Cmap, Error, NodeInfo, Quorum, QuorumEvent, RingId, VoteQuorum};
 use sys::Interest;
 
-use super::{Options, QuorumError, unable};
-
-const VOTEQUORUM: &str = "corosync_votequorum";
+use super::command_line::Style;
+use super::provider::{Provider, open_cfg, open_cmap, open_quorum};
+use super::{QuorumError, text, unable};
 
 pub(super) struct Status {
     pub date: String,
@@ -30,46 +30,39 @@ pub(super) struct Member {
     pub info: Option<NodeInfo>,
 }
 
-/// The connections to the local daemon.
-pub(super) struct Daemon {
-    cmap: Cmap,
-    quorum: Quorum,
-    cfg: Cfg,
-    provider: Option<String>,
-    /// `None` if votequorum is not the provider.
-    pub votequorum: Option<VoteQuorum>,
+/// When the daemon reports its quorum decision. It always reports the present one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Updates {
+    Once,
+    AtEachChange,
 }
 
-impl Daemon {
-    pub fn connect() -> Result<Daemon, QuorumError> {
-        let mut cmap = Cmap::open().map_err(|_| QuorumError::Initialize("CMAP"))?;
-        let quorum = Quorum::open_v1().map_err(|_| QuorumError::Initialize("QUORUM"))?;
-        let cfg = Cfg::open().map_err(|_| QuorumError::Initialise("CFG"))?;
+/// A subscription to the daemon's quorum decisions, with the sources of the members' votes and names.
+pub(super) struct Subscription {
+    quorum: Quorum,
+    provider: Provider,
+    cmap: Cmap,
+    cfg: Cfg,
+}
 
-        let provider = text(&mut cmap, "quorum.provider").map_err(unable("get the quorum provider"))?;
-        let provider = provider.filter(|_| quorum.is_enabled());
-        let votequorum = match provider.as_deref() {
-            Some(VOTEQUORUM) => Some(VoteQuorum::open().map_err(|_| QuorumError::Initialise("VOTEQUORUM"))?),
-            _ => None,
-        };
-        Ok(Daemon { cmap, quorum, cfg, provider, votequorum })
+impl Subscription {
+    pub fn start(updates: Updates) -> Result<Subscription, QuorumError> {
+        let mut cmap = open_cmap()?;
+        let mut quorum = open_quorum()?;
+        let provider = Provider::query(&mut cmap, &quorum)?;
+
+        let wants_changes = updates == Updates::AtEachChange && provider.name().is_some();
+        quorum.track(true, wants_changes).map_err(unable("start quorum status tracking"))?;
+
+        Ok(Subscription { quorum, provider, cmap, cfg: open_cfg()? })
     }
 
     pub fn has_provider(&self) -> bool {
-        self.provider.is_some()
-    }
-
-    /// Makes the daemon report its present quorum decision, and with `changes` also each later one.
-    pub fn subscribe(&mut self, changes: bool) -> Result<(), QuorumError> {
-        self.quorum.track(true, changes).map_err(unable("start quorum status tracking"))
+        self.provider.name().is_some()
     }
 
     /// Waits for the next reported decision, and completes it with the votes and the names.
-    pub fn next_status(
-        &mut self,
-        options: &Options,
-        timeout: Option<Duration>,
-    ) -> Result<Status, QuorumError> {
+    pub fn next_status(&mut self, style: &Style, timeout: Option<Duration>) -> Result<Status, QuorumError> {
         let (is_quorate, ring, ids) = loop {
             match self.quorum.poll_event().map_err(unable("dispatch quorum status"))? {
                 Some(QuorumEvent::Quorum { quorate, ring, members }) => break (quorate, ring, members),
@@ -79,7 +72,7 @@ impl Daemon {
         };
 
         // All votes are read before any name, because they may change while a name server is slow.
-        let local = self.votequorum.as_mut().map(local_votes).transpose()?;
+        let local = self.provider.votequorum().map(local_votes).transpose()?;
         let mut members = Vec::new();
         for id in ids {
             let info = self.votes(id).map_err(unable("get the votes of a member"))?;
@@ -88,12 +81,13 @@ impl Daemon {
 
         let configured = configured_names(&mut self.cmap).map_err(unable("get the node list"))?;
         for member in &mut members {
-            let name = configured.get(&member.id).filter(|_| !options.addresses);
-            member.names = self.names(member.id, name, options).map_err(unable("get node address"))?;
+            let name = configured.get(&member.id).filter(|_| !style.addresses);
+            member.names = self.names(member.id, name, style).map_err(unable("get node address"))?;
         }
 
         let date = sys::clock::local_now().strftime("%a %b %e %H:%M:%S %Y").to_string();
-        Ok(Status { date, provider: self.provider.clone(), is_quorate, ring, local, members })
+        let provider = self.provider.name().map(str::to_owned);
+        Ok(Status { date, provider, is_quorate, ring, local, members })
     }
 
     fn wait(&self, timeout: Option<Duration>) -> Result<(), QuorumError> {
@@ -105,7 +99,7 @@ impl Daemon {
     }
 
     fn votes(&mut self, id: NodeId) -> Result<Option<NodeInfo>, Error> {
-        match &mut self.votequorum {
+        match self.provider.votequorum() {
             Some(votequorum) => if_known(votequorum.info(id)),
             None => Ok(None),
         }
@@ -116,16 +110,16 @@ impl Daemon {
         &mut self,
         id: NodeId,
         configured: Option<&String>,
-        options: &Options,
+        style: &Style,
     ) -> Result<Vec<String>, Error> {
         let mut addresses = if_known(self.cfg.node_addresses(id))?.unwrap_or_default();
-        if !options.all_addresses {
+        if !style.all_addresses {
             addresses.truncate(1);
         }
 
         let mut names = Vec::from_iter(configured.cloned());
         for address in addresses.into_iter().skip(names.len()) {
-            let name = if options.addresses { None } else { sys::socket::host_name(address) };
+            let name = if style.addresses { None } else { sys::socket::host_name(address) };
             names.push(name.unwrap_or_else(|| address.to_string()));
         }
         Ok(names)
@@ -142,10 +136,6 @@ fn if_known<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
         Err(Error::Status(corosync_client::Status::NOT_EXIST)) => Ok(None),
         other => other.map(Some),
     }
-}
-
-fn text(cmap: &mut Cmap, key: &str) -> Result<Option<String>, Error> {
-    Ok(cmap.find(key)?.and_then(|value| value.as_str().map(str::to_owned)))
 }
 
 /// The names in the node list.
