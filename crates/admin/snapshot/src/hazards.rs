@@ -1,14 +1,18 @@
 //! Settings of Corosync, SBD, the quorum device and DLM that look harmless until a node fails.
 
+use std::collections::BTreeSet;
+
 use base::{Text, text};
 use cib_model::ClusterOptions;
 use cib_model::renamed::Conflict;
 use cib_model::resource::{Kind, Resource};
-use cib_model::vip::Part;
+use cib_model::vip::{self, Part, VirtualIp};
 use fencer::lint::Fix;
 use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
 use scheduler::ClusterState;
+use scheduler::config::QuorumPolicy;
 use status::Remedy;
+use xml::Document;
 
 use crate::ring_settings::{VIP_CONSENSUS, VIP_DEADTIME};
 use crate::{Code, Finding, RingSettings};
@@ -82,7 +86,27 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
         found.push(hazard(summary, Remedy::Protect));
     }
     found.extend(ring.and_then(|ring| vip_settings(cluster, ring)));
+    found.extend(unfenced_addresses(cluster));
     found
+}
+
+/// Virtual IPs that have kept the rule of an unfenced cluster.
+fn unfenced_addresses(cluster: &ClusterState) -> Option<Finding> {
+    if !cluster.config.options.fencing_enabled {
+        return None;
+    }
+    let parts = vip::parts_without_quorum(&cluster.config.cib);
+    let owners = BTreeSet::from_iter(parts.filter_map(|part| part.meta(vip::OWNER)));
+    if owners.is_empty() {
+        return None;
+    }
+
+    let ids = Vec::from_iter(owners).join(", ");
+    let summary = text!(
+        "With requires=nothing, a virtual IP ({ids}) waits neither for quorum nor for fencing, so it can run on two nodes",
+        "Con requires=nothing, una IP virtual ({ids}) no espera al quórum ni al fencing, y puede ejecutarse en dos nodos"
+    );
+    Some(hazard(summary, Remedy::Protect))
 }
 
 /// The timeouts of `relevo vip` in a cluster that has more at stake than addresses.
@@ -108,16 +132,28 @@ fn vip_settings(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> 
     Some(hazard(summary, Remedy::Protect))
 }
 
+/// The virtual IPs of an unfenced cluster that a single node would not serve, although nobody has asked for that.
+pub fn addresses_bound_to_quorum<'a>(cluster: &'a ClusterState, ring: &RingSettings) -> Vec<VirtualIp<'a>> {
+    let options = &cluster.config.options;
+    let is_quorate_alone = ring.nodes < 2 || ring.is_two_node && ring.skips_wait_for_all;
+    if options.fencing_enabled || options.no_quorum_policy == QuorumPolicy::Ignore || is_quorate_alone {
+        return Vec::new();
+    }
+
+    let mut all = vip::all(&cluster.config.cib);
+    all.retain(|vip| vip.needs_quorum() && !vip.has_chosen_quorum());
+    all
+}
+
 /// A pair that has nothing to lose by starting alone, but whose addresses stay down if only one node returns after a power cut.
 pub(crate) fn waits_needlessly(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> {
-    let cib = &cluster.config.cib;
-    let waits = ring.is_two_node && !ring.skips_wait_for_all && !cluster.config.options.fencing_enabled;
+    let waits = ring.is_two_node && !addresses_bound_to_quorum(cluster, ring).is_empty();
     let summary = text!(
         "With wait_for_all, a node that boots while its peer is down does not take the virtual IPs",
         "Con wait_for_all, un nodo que arranca mientras el otro está caído no toma las IP virtuales"
     );
-    (waits && !cib_model::vip::all(cib).is_empty() && !Resource::all(cib).any(may_hold_data))
-        .then(|| Finding::notice(Code::WaitForAll, "", summary, Remedy::SkipWaitForAll))
+    (waits && !Resource::all(&cluster.config.cib).any(may_hold_data))
+        .then(|| Finding::notice(Code::WaitForAll, "", summary, Remedy::ServeWithoutQuorum))
 }
 
 /// Corosync traffic that is not authenticated, so that any host on the network can pose as a node.
@@ -148,6 +184,27 @@ pub fn can_both_fence(cluster: &ClusterState, ring: &RingSettings) -> bool {
 pub fn may_hold_data(resource: Resource<'_>) -> bool {
     let is_cloned_unit = resource.wrapper().is_some() && resource.agent().class == "systemd";
     resource.is(Kind::Primitive) && Part::by_agent(resource).is_none() && !is_cloned_unit
+}
+
+/// The primitives and bundles that are neither parts of a virtual IP of `relevo vip`, nor the cloned service that one follows.
+pub fn beside_virtual_ips(cib: &Document) -> Vec<Resource<'_>> {
+    let all = vip::all(cib);
+    let helpers = vip::helpers(cib);
+    let is_part = |one: Resource<'_>| {
+        // The parts of the legacy layout have no owner.
+        Part::of(one).is_some() || helpers.contains(one.id()) || all.iter().any(|vip| vip.id == one.id())
+    };
+    let is_service = |one: Resource<'_>| {
+        let agent = one.agent();
+        let unit = agent.kind.trim_end_matches(".service");
+        let outermost = one.outermost();
+        outermost.is(Kind::Clone)
+            && !outermost.is_promotable()
+            && all.iter().any(|vip| vip.unit() == Some(unit))
+    };
+
+    let resources = Resource::all(cib).filter(|one| one.is(Kind::Primitive) || one.is(Kind::Bundle));
+    resources.filter(|one| !is_part(*one) && !is_service(*one)).collect()
 }
 
 /// The hazard that fencing has with this token timeout, if any.
@@ -346,7 +403,6 @@ fn dlm(cluster: &ClusterState) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use corosync_conf::Section;
-    use xml::Document;
 
     use super::*;
 
@@ -448,6 +504,15 @@ mod tests {
             "<clone id='c'><primitive id='dlm' class='ocf' provider='pacemaker' type='controld'/></clone>";
         assert_eq!(hazards("", dlm, "", &[]), []);
         assert_are(&hazards("stonith-enabled=false", dlm, "", &[]), &["dlm runs DLM"]);
+    }
+
+    #[test]
+    fn an_address_that_needs_no_quorum_is_a_hazard_only_with_fencing() {
+        let address = "<primitive id='vip' class='ocf' provider='heartbeat' type='IPaddr2'><meta_attributes id='m'>\
+            <nvpair id='a' name='relevo-vip' value='vip'/><nvpair id='b' name='requires' value='nothing'/>\
+            </meta_attributes></primitive>";
+        assert_eq!(hazards("stonith-enabled=false", address, "", &[]), []);
+        assert_are(&hazards("", address, "", &[]), &["With requires=nothing, a virtual IP (vip)"]);
     }
 
     #[test]

@@ -1,9 +1,10 @@
 //! The cluster that `relevo vip add --nodes` creates.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use admin::cluster::{self, NewNode, conf};
-use admin::host::{self, firewall, network};
+use admin::host::{self, firewall, network, ports};
 use admin::procedure::{self, Goal};
 use admin::remote::{self, Host};
 use admin::{Env, Error, Report, daemon_calls, reports};
@@ -11,13 +12,13 @@ use cib_model::resource::Resource;
 use cib_model::{properties, status};
 use xml::Document;
 
-use super::plan::PlanReport;
+use super::Step;
+use super::site::SiteReport;
 use super::survey::Survey;
-use super::{Step, pairs};
 
 pub(super) const NAME: &str = snapshot::ring_settings::VIP_CLUSTER;
 /// The UDP port of the first link. Each further link has the next one.
-const FIRST_PORT: usize = 5405;
+pub(super) const FIRST_PORT: usize = 5405;
 /// The start of the cluster has waited for the nodes already.
 const MEMBERSHIP_TIMEOUT_S: u64 = 10;
 const LINK_TIMEOUT_S: u64 = 8;
@@ -31,12 +32,12 @@ reports! {
             "{node} has its address {ip} from a lease, and would leave the cluster if that changed. Reserve the address, or \
              configure it statically"
         ),
-        PortClosed { node: String, commands: Vec<String> } = Other(
-            "TCP port {} of {node} is closed, but pcs and 'relevo doctor' need it. Run there:{}", remote::PORT, firewall::shown(commands)
+        PortClosed { node: String, advice: String } = Other(
+            "TCP port {} of {node} is closed, but pcs and 'relevo doctor' need it. {advice}", remote::PORT
         ),
-        PortFiltered { node: String } = Other(
-            "TCP port {} of {node} cannot be reached, but pcs and 'relevo doctor' need it. No firewall was found on that host, \
-             so check those of the network", remote::PORT
+        NoPcsd { node: String } = Other(
+            "pcsd is not running on {node}, but pcs and 'relevo doctor' need it. Run there:{}",
+            firewall::shown(&["systemctl enable --now pcsd".into()])
         ),
         NotAuthenticated = Other("The nodes could not exchange their tokens for pcs. Run 'pcs cluster auth'"),
         LinkDown { link: u8, node: String } = Other(
@@ -46,7 +47,7 @@ reports! {
     }
 }
 
-/// With `wait_for_all: 0`, a node that is alone also starts, and would serve without the others.
+/// A node that is alone also starts, and would serve without the others.
 pub(super) fn verify(env: &mut Env<'_>) -> Result<(), Error> {
     let conf = conf::read(env.paths)?;
     let has_one_link = conf.nodes().all(|node| node.addresses().count() < 2);
@@ -92,9 +93,9 @@ pub(super) fn verify(env: &mut Env<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// After a setup over SSH, lets pcs, `relevo doctor` and the web UI reach all nodes. The cluster works without that.
-pub(super) fn authenticate(env: &mut Env<'_>) {
-    if env.paths.ssh.is_some() && !procedure::attempt(env, host::auth_over_ssh) {
+/// After a setup or a change of the nodes over SSH, lets pcs, `relevo doctor` and the web UI reach all nodes. The cluster works without that.
+pub(super) fn authenticate(env: &mut Env<'_>, changed: &[String]) {
+    if env.paths.ssh.is_some() && !procedure::attempt(env, |env| host::auth_over_ssh(env, changed)) {
         env.warn(FormationReport::NotAuthenticated);
     }
 }
@@ -118,16 +119,15 @@ pub(super) fn is_unfinished(env: &Env<'_>, live: Option<&Document>) -> bool {
     stored.ok().is_none_or(|cib| is_untouched(&cib))
 }
 
-/// The addresses of the nodes on each link: those of their names, and those in the network of a virtual IP. With only the
-/// first, its failure would give the address to two nodes that can still reach each other.
-fn links(hosts: &[Host], local: &str, surveys: &[(String, Survey)]) -> Vec<Vec<IpAddr>> {
-    let named = |host: &Host| network::resolve(&host.address).first().copied();
-    let resolve = |host: &Host| match named(host) {
-        // Debian resolves a host's own name to a loopback address.
-        None if host.name == local => network::source_address(hosts.iter().find_map(named)?),
-        found => found,
-    };
-    let mut links = Vec::from_iter(hosts.iter().map(resolve).collect::<Option<Vec<_>>>());
+/// The addresses of the nodes on each link: those `in_use` between them, and those in the network of a virtual IP. With only
+/// the first, its failure would give the address to two nodes that can still reach each other.
+pub(super) fn links(
+    hosts: &[Host],
+    in_use: &BTreeMap<String, IpAddr>,
+    surveys: &[(String, Survey)],
+) -> Vec<Vec<IpAddr>> {
+    let first: Option<Vec<IpAddr>> = hosts.iter().map(|host| in_use.get(&host.name).copied()).collect();
+    let mut links = Vec::from_iter(first);
 
     let count = surveys.first().map_or(0, |(_, survey)| survey.places.len());
     for index in 0..count {
@@ -156,36 +156,22 @@ fn check_networks(
     without_pcsd: &[String],
 ) -> Result<(), Error> {
     let Some(first_link) = links.first() else { return Ok(()) };
-    let nodes = || hosts.iter().zip(first_link);
-    let own_address = nodes().find(|(host, _)| host.name == local).map(|(_, ip)| *ip);
-    let question = network::Question { peers: links.concat(), probe: own_address };
-    let networks = network::ask(env, hosts, &question)?;
+    let probed = hosts.iter().zip(first_link).filter(|(host, _)| host.port == remote::PORT);
+    let nodes =
+        Vec::from_iter(probed.map(|(host, &address)| ports::Node { name: host.name.clone(), address }));
+    let probe = ports::Probe { nodes: &nodes, local, peers: links.concat() };
+    let networks = network::ask(env, hosts, &probe.question())?;
 
-    for (host, ip) in nodes() {
-        let Some(network) = networks.get(&host.name) else { continue };
-        let node = host.name.clone();
-        for ip in network.leased.iter().filter(|ip| question.peers.contains(ip)) {
+    for (node, network) in &networks {
+        for ip in network.leased.iter().filter(|ip| probe.peers.contains(ip)) {
             env.warn(FormationReport::Leased { node: node.clone(), ip: ip.to_string() });
         }
-
-        let is_reachable = if node == local {
-            networks.values().all(|other| !other.has_probe_failed)
-        } else {
-            env.paths.ssh.is_none() || network::reaches_pcsd(*ip)
-        };
-        if is_reachable || host.port != remote::PORT {
-            continue;
-        }
-
-        let mut commands = network.firewall.clone();
-        if without_pcsd.contains(&node) {
-            commands.push("systemctl enable --now pcsd".into());
-        }
-        if commands.is_empty() {
-            env.warn(FormationReport::PortFiltered { node });
-        } else {
-            env.warn(FormationReport::PortClosed { node, commands });
-        }
+    }
+    for node in without_pcsd {
+        env.warn(FormationReport::NoPcsd { node: node.clone() });
+    }
+    for ports::Closed { node, advice } in probe.closed(&networks) {
+        env.warn(FormationReport::PortClosed { node, advice: advice.to_string() });
     }
     Ok(())
 }
@@ -193,10 +179,10 @@ fn check_networks(
 pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey)]) -> Result<Step, Error> {
     let Some((local, _)) = surveys.iter().find(|(_, survey)| survey.host_name == remote::ssh::host_name())
     else {
-        return Err(Error::failed(PlanReport::NoCluster));
+        return Err(Error::failed(SiteReport::NoCluster));
     };
 
-    let links = links(hosts, local, surveys);
+    let links = links(hosts, &network::addresses_in_use(env, hosts)?, surveys);
     let mut plan = cluster::Plan { name: NAME.into(), ..Default::default() };
     for (at, host) in hosts.iter().enumerate() {
         let mut addresses: Vec<String> =
@@ -205,9 +191,6 @@ pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey
             addresses.push(host.address.clone());
         }
         plan.nodes.push(NewNode { name: host.name.clone(), addresses });
-    }
-    if hosts.len() == 2 {
-        plan.quorum = pairs(&[("wait_for_all", "0")]);
     }
 
     let mut issues = plan.check();
