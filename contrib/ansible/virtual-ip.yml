@@ -1,6 +1,6 @@
 # Installs Relevo on Debian hosts, and declares a virtual IP on them. A second run changes nothing.
 #
-#   ansible-playbook -i contrib/ansible/hosts -e relevo_installer=/PATH/relevo-VERSION-ARCH-apt.run \
+#   ansible-playbook -i contrib/ansible/hosts -e relevo_installer=/PATH/relevo-VERSION-ARCH.run \
 #       -e virtual_ip=172.31.0.100 contrib/ansible/virtual-ip.yml
 #
 # The hosts must admit TCP ports 22 and 2224 and UDP ports 5405 and 5406 from each other. To add, replace or renumber a host,
@@ -15,7 +15,7 @@
     virtual_ip_options: []
     first_node: "{{ groups['cluster'][0] }}"
     other_nodes: "{{ groups['cluster'][1:] }}"
-    installer_copy: /var/cache/relevo-apt.run
+    installer_copy: /var/cache/relevo.run
 
   tasks:
     - name: Choose the address at which the other nodes reach this one

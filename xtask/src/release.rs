@@ -12,6 +12,10 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The C library of RHEL 8, the oldest among the maintained distributions.
 const OLDEST_GLIBC: &str = "2.28";
 
+/// The Debian packages that a release is built with.
+const PREREQUISITES: &[&str] =
+    &["apt-utils", "binutils", "debhelper", "gcc", "libc6-dev", "python3-venv", "rpm"];
+
 /// The output, in the target directory.
 pub const DIRECTORY: &str = "publish";
 
@@ -34,7 +38,7 @@ pub fn release(arguments: &[String]) -> Result<(), String> {
         }
         _ => return Err("usage: cargo xtask release [--tag vVERSION | --program PATH]".into()),
     }
-    prerequisites::require(&["debhelper", "binutils", "apt-utils", "rpm", "python3-venv"])?;
+    prerequisites::require(PREREQUISITES)?;
     package::build(&prebuilt.map_or_else(portable_program, Ok)?)?;
 
     let output = target().join(DIRECTORY);
@@ -45,8 +49,9 @@ pub fn release(arguments: &[String]) -> Result<(), String> {
     std::fs::write(&list, notices::table()?).map_err(|error| format!("{}: {error}", list.display()))?;
     shell(&format!(
         r#"packaging/tarball "$1/../{REPOSITORY}" "$1/$2.tar.gz"
-        packaging/installer "$1/../{REPOSITORY}" "$1/$2-apt.run"
+        packaging/installer "$1/../{REPOSITORY}" "$1/$2.run"
         cd "$1"
+        ln "$2.run" "$2-apt.run"
         tar -czf "$2-apt.tar.gz" -C ../{REPOSITORY} --owner=0 --group=0 --numeric-owner .
         cp ../{RPMS}/*.rpm .
         sha256sum -- * >"$2.sha256""#

@@ -118,7 +118,7 @@ class Host:
         self.write("/etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {self.name}\n::1 localhost ip6-localhost\n")
         self.write("/etc/nginx/sites-available/default", SITE)
         self.configure_address(f"{NETWORK}.1{self.name[-1]}")
-        shutil.copy(self.site.directory.parent / "relevo.run", self.root / "home/admin/relevo-test-apt.run")
+        shutil.copy(self.site.directory.parent / "relevo.run", self.root / "home/admin/relevo-test.run")
         self.boot()
 
         # A real installation outlasts the others' ARP entries for the former host.

@@ -16,7 +16,7 @@ const SOURCE: &str = ".source";
 const UNPACK: &str = r#"cd "$1"; exec 9>lock; flock 9; [ ! -e unpacked ] || exit 0
     rm -rf apt rpm root; mkdir apt rpm
     tar -xzf "$0"/relevo-*-"$2"-apt.tar.gz -C apt; cp "$0"/relevo-*-"$2".tar.gz relevo.tar.gz; cp "$0"/*.rpm rpm
-    cp "$0"/relevo-*-"$2"-apt.run relevo.run
+    cp "$0"/relevo-*-"$2".run relevo.run
     dpkg-deb -x apt/relevo_*.deb root; sync -f .; touch unpacked"#;
 
 pub struct Artifact {
