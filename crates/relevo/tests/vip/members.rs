@@ -153,3 +153,49 @@ fn a_foreign_or_blocked_host_changes_nothing_and_a_removed_one_stops_serving() {
     converge(&c, "nodo1", &declare(&[11, 12]), 2);
     assert!(has(&c, "nodo1", IP) != has(&c, "nodo2", IP));
 }
+
+#[test]
+fn a_repeated_command_completes_an_interrupted_renumbering_and_removal() {
+    let Some(c) = pair("vip-resume") else { return };
+
+    // This is the state after the first step of a renumbering.
+    c.ok("nodo1", "ip addr add 172.31.0.31/16 dev eth0");
+    c.ok("nodo2", "ip addr add 172.31.0.32/16 dev eth0");
+    c.ok("nodo1", "pcs cluster link add nodo1.example.com=172.31.0.31 nodo2.example.com=172.31.0.32");
+    converge(&c, "nodo1", &declare(&[31, 32]), 2);
+    c.ok("nodo2", "grep 'ring0_addr: 172.31.0.32' /etc/corosync/corosync.conf");
+    c.ok("nodo2", "! grep ring1_addr /etc/corosync/corosync.conf");
+
+    // A removal deletes the node from the CIB last.
+    c.ok("nodo1", r#"cibadmin --create --scope nodes --xml-text '<node id="3" uname="nodo3.example.com"/>'"#);
+    converge(&c, "nodo1", &format!("{} --remove-node nodo3", declare(&[31, 32])), 2);
+}
+
+#[test]
+fn a_member_that_has_missed_an_addition_does_not_stop_the_new_node() {
+    let Some(c) = pair("vip-stale") else { return };
+    c.ok("nodo2", "pcs cluster stop --force && ip link set eth0 down");
+    c.ok("nodo1", &format!("{} --force && pcs cluster stop --force", declare(&[11, 12, 13])));
+    await_holders(&c, &["nodo3"]);
+
+    c.ok("nodo2", "ip link set eth0 up && systemctl start corosync pacemaker");
+    c.until("nodo2 is online", |c| c.run("nodo2", "relevo vip | grep 'serves 172.31.0.100'").0 == 0);
+    // pcsd compares the configurations every 5 s.
+    c.ok("nodo3", "sleep 12 && systemctl is-active corosync pacemaker");
+    await_holders(&c, &["nodo3"]);
+}
+
+#[test]
+fn a_removed_host_that_reaches_no_node_gives_the_address_back_after_a_failover() {
+    let Some(c) = pair("vip-return") else { return };
+    c.ok("nodo2", "pcs cluster stop --force && systemctl stop pcsd");
+    c.ok("nodo2", "ip link set eth0 down");
+    converge(&c, "nodo1", &format!("{} --remove-node nodo2", declare(&[11])), 1);
+    c.ok("nodo2", "ip link set eth0 up && systemctl start corosync pacemaker");
+    c.until("nodo2 waits", |c| c.run("nodo2", "relevo vip | grep 'serves 172.31.0.100'").0 == 0);
+
+    c.ok("nodo1", "pcs resource disable vip --wait");
+    await_holders(&c, &["nodo2"]);
+    c.ok("nodo1", "pcs resource enable vip --wait");
+    await_holders(&c, &["nodo1"]);
+}

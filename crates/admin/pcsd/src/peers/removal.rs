@@ -1,18 +1,19 @@
 //! Stops the cluster on a host that was removed from it while it was out of reach. Such a host still has its configuration,
 //! and would hold the virtual IPs beside the remaining nodes for good.
 //!
-//! This applies only to a cluster of `relevo vip` without fencing or other resources. Nothing is erased or disabled.
+//! This applies only to a cluster with a virtual IP, and without fencing or other resources. Nothing is erased or disabled.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use admin::cluster::is_address_cluster;
+use admin::cluster::has_only_addresses;
 use admin::live::LiveStore;
 use admin::quorum_state::QuorumState;
 use admin::store::Store;
 use corosync_conf::{File, Section};
 use pcsd_client::Request;
-use snapshot::ring_settings::VIP_CLUSTER;
+use serde_json::json;
+use vip::survey::{self, Question};
 
 use crate::auth::user::User;
 use crate::log::Log;
@@ -26,6 +27,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// This node's view of its cluster.
 struct View {
     uuid: String,
+    epochs: cib::Epochs,
     partition: Vec<String>,
     missing: Vec<String>,
 }
@@ -34,20 +36,20 @@ impl View {
     /// `None` unless a node is missing from a running cluster of virtual IPs.
     fn read() -> Option<View> {
         let conf = File::read(COROSYNC_CONF).and_then(|file| file.parse_cluster()).ok()?;
-        if conf.cluster_name() != Some(VIP_CLUSTER) {
-            return None;
-        }
-
         let ring = QuorumState::local().ok()??;
         let (partition, missing): (Vec<String>, _) =
             conf.node_labels().into_iter().partition(|node| ring.has(node));
-        if partition.is_empty()
-            || missing.is_empty()
-            || !is_address_cluster(&conf, &LiveStore::for_client("pcsd").load().ok()?)
-        {
+        if partition.is_empty() || missing.is_empty() {
             return None;
         }
-        Some(View { uuid: conf.value_in("totem", "cluster_uuid")?.into(), partition, missing })
+
+        let cib = LiveStore::for_client("pcsd").load().ok()?;
+        if cib_model::vip::all(&cib).is_empty() || !has_only_addresses(&cib) {
+            return None;
+        }
+
+        let epochs = cib::Version::of(cib.root_element()).epochs();
+        Some(View { uuid: conf.value_in("totem", "cluster_uuid")?.into(), epochs, partition, missing })
     }
 
     /// Whether another node's corosync.conf shows that this partition was removed. One that lists any of its nodes may just
@@ -58,10 +60,9 @@ impl View {
     }
 }
 
-async fn answers(directory: &Path, nodes: &[String], call: &str) -> Vec<(String, String)> {
-    let request = Request::get(format!("remote/{call}"));
+async fn answers(directory: &Path, nodes: &[String], request: &Request) -> Vec<(String, String)> {
     let mut texts = Vec::new();
-    for (node, reply) in forward::ask_all(directory, nodes, &User::superuser(), &request, TIMEOUT).await {
+    for (node, reply) in forward::ask_all(directory, nodes, &User::superuser(), request, TIMEOUT).await {
         if let Reply::Answer(answer) = reply
             && answer.code == 200
         {
@@ -75,14 +76,20 @@ async fn answers(directory: &Path, nodes: &[String], call: &str) -> Vec<(String,
 async fn successor(directory: &Path) -> Option<String> {
     let view = tokio::task::spawn_blocking(View::read).await.ok()??;
     let mut others = Vec::new();
-    for (node, text) in answers(directory, &view.missing, "get_corosync_conf").await {
+    for (node, text) in answers(directory, &view.missing, &Request::get("remote/get_corosync_conf")).await {
         if Section::parse(&text).is_ok_and(|conf| view.is_removed_in(&conf)) {
             others.push(node);
         }
     }
 
-    let states = answers(directory, &others, "pacemaker_node_status").await;
-    states.into_iter().find(|(_, text)| admin::remote::json(text)["online"] == true).map(|(node, _)| node)
+    // A node that has missed the addition of this one does not list it either, but its configuration is the older one.
+    let question = json!(Question::Standing).to_string();
+    let request = Request::form(format!("remote/{}", survey::CALL), &[("data_json", question.as_str())]);
+    let standings = answers(directory, &others, &request).await;
+    standings
+        .into_iter()
+        .find(|(_, text)| vip::runs_later_configuration(text, view.epochs))
+        .map(|(node, _)| node)
 }
 
 pub async fn watch(directory: PathBuf, log: Log) {
@@ -109,8 +116,12 @@ mod tests {
 
     #[test]
     fn only_the_same_cluster_without_the_whole_partition_counts() {
-        let view =
-            View { uuid: "1".into(), partition: vec!["b".into(), "c".into()], missing: vec!["a".into()] };
+        let view = View {
+            uuid: "1".into(),
+            epochs: (0, 1),
+            partition: vec!["b".into(), "c".into()],
+            missing: vec!["a".into()],
+        };
         let is_removed = |uuid: &str, nodes: &[&str]| {
             let nodes: String = nodes.iter().map(|name| format!("node {{\nname: {name}\n}}\n")).collect();
             view.is_removed_in(

@@ -32,7 +32,7 @@ pub(super) struct Observed<'a> {
 
 /// The links with all named nodes, and with those that have yet to leave.
 pub(super) fn target(roster: &Roster, observed: &Observed<'_>) -> Result<Links, Error> {
-    let configured = links_of(&roster.conf);
+    let mut configured = links_of(&roster.conf);
     let is_own = cluster::is_address_cluster(&roster.conf, &roster.cib);
     let is_first_peer =
         roster.conf.nodes().count() == 1 && roster.leaving.is_empty() && roster.entries.len() > 1;
@@ -42,6 +42,10 @@ pub(super) fn target(roster: &Roster, observed: &Observed<'_>) -> Result<Links, 
         let links =
             observed.fresh.iter().map(|link| names().zip(link.iter().map(IpAddr::to_string)).collect());
         return Ok(links.enumerate().collect());
+    }
+
+    if is_own && let Some(links) = after_interruption(roster, observed, &configured) {
+        configured = links;
     }
 
     let mut given = if is_own { observed.given.clone() } else { BTreeMap::new() };
@@ -60,6 +64,24 @@ pub(super) fn target(roster: &Roster, observed: &Observed<'_>) -> Result<Links, 
     let all = links.clone();
     links.retain(|number, link| !all.range(..*number).any(|(_, earlier)| earlier == link));
     Ok(links)
+}
+
+/// The goal of an interrupted renumbering, which has left the given addresses on a temporary link beside the old ones.
+/// A second link that is meant to stay is in another network than the first.
+fn after_interruption(roster: &Roster, observed: &Observed<'_>, configured: &Links) -> Option<Links> {
+    let [(number, old), (_, temporary)] = Vec::from_iter(configured)[..] else { return None };
+
+    let mut is_renumbered = false;
+    for entry in &roster.entries {
+        let node = &entry.host.name;
+        let Some(address) = temporary.get(node) else { continue };
+        let ip = address.parse().ok()?;
+        if !in_network(entry.standing.as_ref()?, old).contains(&ip) {
+            return None;
+        }
+        is_renumbered |= observed.given.get(node) == Some(&ip) && old.get(node) != Some(address);
+    }
+    is_renumbered.then(|| Links::from([(*number, temporary.clone())]))
 }
 
 struct Choice<'a> {

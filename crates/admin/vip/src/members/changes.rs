@@ -9,7 +9,7 @@ use cib_model::nodes;
 
 use super::addresses::{self, Observed};
 use super::change::{Action, NodeChange};
-use super::roster::{Entry, Roster};
+use super::roster::{Entry, Roster, resolved};
 use super::standing::{Content, Links, Listing, Standing, links_of};
 use crate::new_cluster;
 use crate::plan::Candidate;
@@ -103,6 +103,7 @@ fn synchronization(roster: &Roster, removed: &[String]) -> Option<Action> {
     let mut listings = online.filter_map(|entry| entry.standing.as_ref()?.listing.as_ref());
 
     let mut forgotten = nodes::members(&roster.cib);
+    let removed = resolved(&forgotten, removed);
     forgotten.retain(|node| removed.contains(node) && !roster.is_listed(node));
     if forgotten.is_empty() && listings.all(|listing| listing.links == links) {
         return None;

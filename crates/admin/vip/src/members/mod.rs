@@ -14,4 +14,5 @@ mod standing;
 pub use change::NodeChange;
 pub(crate) use changes::plan;
 pub(crate) use roster::Roster;
+pub use standing::runs_later_configuration;
 pub(crate) use standing::{Standing, describe};

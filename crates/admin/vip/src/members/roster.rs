@@ -120,7 +120,7 @@ fn cluster_with(answers: &Answers, wanted: &Wanted<'_>) -> Option<Listing> {
     standings(answers).find_map(|(_, one)| one.listing.clone().filter(|_| has_address(one)))
 }
 
-fn resolved(members: &[String], given: &[String]) -> Vec<String> {
+pub(super) fn resolved(members: &[String], given: &[String]) -> Vec<String> {
     given.iter().map(|name| node_named(members, name).unwrap_or_else(|_| name.clone())).collect()
 }
 

@@ -118,7 +118,7 @@ impl Watcher {
         }
         self.holdings.confirm(&self.cluster, &interfaces);
 
-        let mut deadlines = Vec::from_iter(self.lone_start.probe(&self.cluster, &interfaces));
+        let mut deadlines = Vec::from_iter(self.lone_start.probe(&self.cluster, &interfaces, &self.holdings));
         for link in self.links.values_mut() {
             deadlines.extend(link.judge(
                 &interfaces,

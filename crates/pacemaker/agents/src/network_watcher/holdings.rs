@@ -15,7 +15,7 @@ use crate::ipaddr2::{YIELDING_TIME, rivals};
 
 /// An address is a stray copy if the cluster has not recorded its start after this time.
 const RECORDING_TIME: Duration = Duration::from_secs(3);
-const PROBE_INTERVAL: Duration = Duration::from_secs(10);
+pub(super) const PROBE_INTERVAL: Duration = Duration::from_secs(10);
 /// The time after which the result of a probe is collected, and after which a changed result is probed again.
 const PROBE_TIME: Duration = Duration::from_millis(500);
 /// A longer gap between two rounds shows that this node has stalled, and another one may have taken its addresses.
@@ -154,8 +154,9 @@ impl Holdings {
         self.held.get(&ip) == Some(&Holding::Confirmed)
     }
 
-    pub fn has_rival(&self, ip: IpAddr) -> bool {
-        self.rivals.contains_key(&ip)
+    /// The hardware address of another host that has this address too.
+    pub fn rival(&self, ip: IpAddr) -> Option<&str> {
+        self.rivals.get(&ip).map(String::as_str)
     }
 
     pub fn warning(&self, ip: IpAddr) -> Option<String> {

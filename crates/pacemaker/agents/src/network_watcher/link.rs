@@ -138,7 +138,7 @@ impl LinkCheck {
         }
         self.tracker.verdict.warning = warning;
         self.tracker.verdict.has_conflict =
-            self.tracker.config.announced().iter().any(|ip| holdings.has_rival(*ip));
+            self.tracker.config.announced().iter().any(|ip| holdings.rival(*ip).is_some());
         self.tracker.verdict.impairment = impairment.map(|kind| kind as u8);
 
         let hold = self.tracker.config.interval;

@@ -1,8 +1,11 @@
 //! Keeps a node that starts without contact to some of its peers from taking an address that one of them serves.
 //!
 //! Meeting a peer is not enough, because several nodes may start on the same side of a split. The guard ends for good when the
-//! node has met the holder, or all peers while no other host serves the address, or finds the address free.
+//! node has met the holder, or all peers while no other host serves the address, or finds the address free from the start.
 //! It therefore never delays a failover.
+//!
+//! If the unknown holder falls silent, this node takes the address. That holder may belong to a cluster from which this node was
+//! removed, and which then fails over too. The two would never meet, so this node gives the address back.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -11,18 +14,55 @@ use std::time::{Duration, Instant};
 use sys::rtnl::Link;
 
 use super::cluster::{Observer, Service};
+use super::holdings::{self, Holdings};
 use crate::healthcheck::network::Interfaces;
 use crate::ipaddr2::served_elsewhere;
 
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// An address is free if so many probes in a row get no answer.
 const ATTEMPTS: u32 = 3;
+/// How long two hosts have the address before this one yields. The other one must have noticed, because only then does it
+/// announce the address again afterwards.
+const CONTEST_TIME: Duration = holdings::PROBE_INTERVAL.saturating_add(Duration::from_secs(3));
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Finding {
     /// The host with this hardware address serves it.
     Served(String),
     Free,
+    /// The host that served it has fallen silent.
+    Vacated,
+    /// This node has taken a vacated address, and another host has it too.
+    Contested {
+        since: Instant,
+    },
+    /// This node is releasing it to the host with this hardware address.
+    Yielded(String),
+}
+
+impl Finding {
+    /// The next finding while this node has the address. `rival` is the hardware address of another holder.
+    fn when_held(&self, rival: Option<&str>, now: Instant) -> Finding {
+        match (self, rival) {
+            (Finding::Served(_) | Finding::Free, _) => Finding::Free,
+            (_, None) => Finding::Vacated,
+            (Finding::Vacated, Some(_)) => Finding::Contested { since: now },
+            (Finding::Contested { since }, Some(_)) if now - *since < CONTEST_TIME => self.clone(),
+            (Finding::Contested { .. } | Finding::Yielded(_), Some(mac)) => Finding::Yielded(mac.into()),
+        }
+    }
+
+    /// The next finding when no host serves the address. If yielding has left it unserved, this node does not yield again.
+    fn when_unanswered(&self) -> Finding {
+        if matches!(self, Finding::Served(_)) { Finding::Vacated } else { Finding::Free }
+    }
+
+    fn other_holder(&self) -> Option<&str> {
+        match self {
+            Finding::Served(mac) | Finding::Yielded(mac) => Some(mac),
+            Finding::Free | Finding::Vacated | Finding::Contested { .. } => None,
+        }
+    }
 }
 
 #[derive(Default)]
@@ -34,7 +74,12 @@ pub(super) struct LoneStart {
 
 impl LoneStart {
     /// Waits for the answers, because the first result of a link check depends on them. Returns when to call again.
-    pub fn probe(&mut self, cluster: &Observer, interfaces: &Interfaces) -> Option<Instant> {
+    pub fn probe(
+        &mut self,
+        cluster: &Observer,
+        interfaces: &Interfaces,
+        holdings: &Holdings,
+    ) -> Option<Instant> {
         let services = cluster.services();
         // The removal of an offline node from the cluster does not stop it from serving.
         let is_known = |service: &Service| {
@@ -59,10 +104,15 @@ impl LoneStart {
             for (&ip, name) in &service.interfaces {
                 let place = interfaces.place(ip, name.as_deref()).filter(|(link, _)| link.is_running());
                 match (self.findings.get(&ip), place) {
-                    _ if is_holder || service.is_held_by_member => {
-                        drop(self.findings.insert(ip, Finding::Free))
+                    _ if service.is_held_by_member => drop(self.findings.insert(ip, Finding::Free)),
+                    // Its other addresses are still being released.
+                    (Some(Finding::Yielded(_)), _) if is_holder && !holdings.is_assigned(ip) => {}
+                    (last, _) if is_holder => {
+                        let next =
+                            last.unwrap_or(&Finding::Free).when_held(holdings.rival(ip), Instant::now());
+                        self.findings.insert(ip, next);
                     }
-                    (Some(Finding::Free), _) => {}
+                    (Some(last), _) if last.other_holder().is_none() => {}
                     (_, None) => drop(self.findings.remove(&ip)),
                     (Some(Finding::Served(_)), _) if !is_due => {}
                     (_, Some((link, own))) => {
@@ -92,21 +142,51 @@ impl LoneStart {
             }
         }
 
-        self.findings.extend(unanswered.into_iter().map(|ip| (ip, Finding::Free)));
+        for ip in unanswered {
+            let next = self.findings.get(&ip).map_or(Finding::Free, Finding::when_unanswered);
+            self.findings.insert(ip, next);
+        }
         self.probe_at = Some(Instant::now() + PROBE_INTERVAL);
     }
 
     pub fn is_waiting(&self) -> bool {
-        self.findings.values().any(|finding| *finding != Finding::Free)
+        self.findings.values().any(|finding| finding.other_holder().is_some())
     }
 
     /// Why this node must not start the virtual IP.
     pub fn objection(&self, service: &Service) -> Option<String> {
-        service.interfaces.keys().find_map(|ip| match self.findings.get(ip)? {
-            Finding::Served(mac) => {
-                Some(format!("another host ({mac}) serves {ip}, and is not in contact with this node"))
-            }
-            Finding::Free => None,
+        service.interfaces.keys().find_map(|ip| {
+            let mac = self.findings.get(ip)?.other_holder()?;
+            Some(format!("another host ({mac}) serves {ip}, and is not in contact with this node"))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MAC: &str = "02:00:00:00:00:01";
+
+    /// The finding after another host has had the address too for this many seconds.
+    fn after_contest(first: &Finding, seconds: u64) -> Finding {
+        let start = Instant::now();
+        first.when_held(Some(MAC), start).when_held(Some(MAC), start + Duration::from_secs(seconds))
+    }
+
+    #[test]
+    fn only_a_node_that_has_replaced_an_unknown_holder_yields() {
+        let vacated = Finding::Served(MAC.into()).when_unanswered();
+
+        assert_eq!(after_contest(&vacated, 10).other_holder(), None);
+        assert_eq!(after_contest(&vacated, 15).other_holder(), Some(MAC));
+        assert_eq!(after_contest(&Finding::Free, 3_600).other_holder(), None);
+    }
+
+    #[test]
+    fn a_node_does_not_yield_again_to_a_host_that_does_not_serve() {
+        let retaken = Finding::Yielded(MAC.into()).when_unanswered();
+
+        assert_eq!(after_contest(&retaken, 3_600).other_holder(), None);
     }
 }
