@@ -72,7 +72,7 @@ fn a_pair_grows_is_reinstalled_and_shrinks_while_its_holder_serves() {
     trust(&c, "nodo3", &[11, 12]);
     assert!(has_changed(&c, "nodo3", &format!("{} --dry-run", declare(&[11, 12, 13]))));
     converge(&c, "nodo3", &declare(&[11, 12, 13]), 3);
-    c.ok("nodo2", "pcs cluster pcsd-status && ! grep two_node /etc/corosync/corosync.conf");
+    c.ok("nodo2", "pcs pcsd status && ! grep two_node /etc/corosync/corosync.conf");
 
     c.ok("nodo2", REINSTALL);
     c.ok("nodo3", "pcs cluster stop --force");
@@ -115,7 +115,7 @@ fn nodes_are_renumbered_one_or_both_at_a_time() {
     await_holders(&c, &["nodo1", "nodo2"]);
     converge(&c, "nodo1", &declare(&[41, 42]), 2);
     await_holders(&c, &["nodo1"]);
-    c.ok("nodo1", &format!("! grep 'Deleted.*{IP}' /run/addresses && pcs cluster pcsd-status"));
+    c.ok("nodo1", &format!("! grep 'Deleted.*{IP}' /run/addresses && pcs pcsd status"));
 }
 
 #[test]
@@ -196,6 +196,26 @@ fn a_removed_host_that_reaches_no_node_gives_the_address_back_after_a_failover()
 
     c.ok("nodo1", "pcs resource disable vip --wait");
     await_holders(&c, &["nodo2"]);
-    c.ok("nodo1", "pcs resource enable vip --wait");
+    // Both hosts must notice the conflict first, and each looks every 10 s.
+    c.ok("nodo1", "pcs resource enable vip --wait && sleep 10");
     await_holders(&c, &["nodo1"]);
+}
+
+#[test]
+fn changes_that_would_leave_no_holder_or_two_are_refused() {
+    let Some(c) = pair("vip-refusals") else { return };
+
+    c.ok("nodo1", "pcs resource ban vip nodo2.example.com");
+    c.refused(&format!("{} --remove-node nodo1", declare(&[12])), "would not start on any remaining node");
+    c.ok("nodo1", "pcs resource clear vip");
+    await_holders(&c, &["nodo1"]);
+
+    c.ok("nodo3", &format!("ip addr add {IP}/16 dev eth0"));
+    c.refused(&declare(&[11, 12, 13]), "although it is in no cluster");
+    c.ok("nodo3", &format!("ip addr del {IP}/16 dev eth0"));
+
+    trust(&c, "nodo3", &[11, 12]);
+    let (status, text) =
+        c.run("nodo3", &format!("{} 2>&1", declare(&[11, 12, 13]).replace(IP, "172.31.0.102")));
+    assert!(status != 0 && text.contains("but not this address") && !text.contains("destroy"), "{text}");
 }

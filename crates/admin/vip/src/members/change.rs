@@ -10,6 +10,7 @@ use admin::resource::State;
 use admin::{Env, Error, Force, Report, Reports, Wait, reports};
 use base::shell::word;
 use cib_model::vip;
+use simulate::what_if::Trial;
 use xml::Document;
 
 use super::relink;
@@ -30,6 +31,9 @@ reports! {
         ),
         NoSuccessor { id: String, holder: String } = Other(
             "{holder} holds {id}, and no remaining node is as healthy. 'relevo vip' shows their problems"
+        ),
+        Stranded { id: String, holder: String } = Other(
+            "{holder} holds {id}, which would not start on any remaining node. Look for a ban or a rule in 'pcs constraint'"
         ),
     }
 }
@@ -241,9 +245,20 @@ fn without_successor(cib: &Document, leaving: &[String]) -> Option<ChangeReport>
             if staying.iter().all(|node| manage::problems(cib, node, &vip).len() > limit) {
                 return Some(ChangeReport::NoSuccessor { id: vip.id.into(), holder });
             }
+            if is_stranded(cib, leaving, vip.leader.id()) {
+                return Some(ChangeReport::Stranded { id: vip.id.into(), holder });
+            }
         }
     }
     None
+}
+
+/// Whether the scheduler would leave a resource stopped once these nodes have left. If it cannot tell, that is assumed.
+fn is_stranded(cib: &Document, leaving: &[String], resource: &str) -> bool {
+    let now = admin::verify::scheduler_options();
+    let Ok(mut trial) = Trial::new(cib.clone(), now.now_s, now.zone) else { return true };
+
+    trial.leave(leaving.to_vec(), true).is_err() || State::of(trial.cib()).active(resource).started.is_empty()
 }
 
 /// The plan has named the nodes that are offline, and repeating the command updates them.

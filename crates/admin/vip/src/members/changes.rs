@@ -1,6 +1,7 @@
 //! The steps that lead from a [`Roster`] to the named nodes, in an order that keeps the addresses in service.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use admin::cluster::{self, NewNode};
 use admin::host::network;
@@ -32,6 +33,13 @@ reports! {
         ServedElsewhere { ip: String, mac: String } = Other(
             "A host that this command has not reached ({mac}) serves {ip}, so the cluster would become a second holder. If it \
              is a node with a new address, give that address in --nodes; otherwise power it off"
+        ),
+        HasAddress { node: String, ip: String } = Other(
+            "{node} has {ip} although it is in no cluster, so there would be two holders. Stop the program that has added it, \
+             such as keepalived, or remove the address there"
+        ),
+        SendsFromAddress { node: String, ip: String } = Other(
+            "This host sends from the virtual IP {ip}. If {node} holds it too, its answers never arrive; run the command there"
         ),
         LacksAddOns { node: String } = Other(
             "The cluster has SBD, a quorum device or booth, so its nodes must be changed from a running one. Run the command on {node}"
@@ -79,6 +87,7 @@ pub(crate) fn plan(
     });
     if !entrances.is_empty() {
         issues.extend(foreign_holder(roster, candidate));
+        issues.extend(new_hosts_with_address(roster, candidate));
     }
     actions.extend(entrances);
 
@@ -193,11 +202,42 @@ fn foreign_holder(roster: &Roster, candidate: &Candidate<'_>) -> Option<Report> 
     })
 }
 
+/// The cluster would not remove such a copy for good, because the program that has added it adds it again.
+fn new_hosts_with_address(roster: &Roster, candidate: &Candidate<'_>) -> Vec<Report> {
+    let mut issues = Vec::new();
+    for (node, survey) in &candidate.surveys {
+        let entry = roster.entries.iter().find(|entry| entry.host.name == *node);
+        let is_new = entry.and_then(|entry| entry.standing.as_ref()).is_some_and(|one| one.listing.is_none());
+        for problem in survey.problems.iter().filter(|_| is_new) {
+            if let Problem::Assigned(ip) = problem {
+                issues.push(Report::forceable(ChangesReport::HasAddress {
+                    node: node.clone(),
+                    ip: ip.to_string(),
+                }));
+            }
+        }
+    }
+    issues
+}
+
+/// A virtual IP becomes the source of connections when it outlives the address beside which it was added.
+fn virtual_source(roster: &Roster, node: &str) -> Option<IpAddr> {
+    let links = links_of(&roster.conf);
+    let peers = addresses_of(&links, node).into_values().flat_map(|address| network::resolve(address));
+    let held =
+        Vec::from_iter(roster.entries.iter().flat_map(|entry| &entry.standing).flat_map(|one| &one.held));
+    peers.filter_map(network::source_address).find(|source| held.contains(&source))
+}
+
 /// These are the cases in which pcs needs `--skip-offline`, except those that are harmless for virtual IPs.
 fn check_offline_nodes(roster: &Roster, links: &Links, issues: &mut Reports) {
     let is_guarded = !cluster::has_only_addresses(&roster.cib);
     if is_guarded || *links != links_of(&roster.conf) {
         for node in roster.absent() {
+            if let Some(ip) = virtual_source(roster, &node) {
+                issues.push(Report::forceable(ChangesReport::SendsFromAddress { node, ip: ip.to_string() }));
+                continue;
+            }
             issues.push(Report::forceable(ChangesReport::WouldMissChange { node }));
         }
     }

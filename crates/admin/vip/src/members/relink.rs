@@ -8,6 +8,7 @@ use admin::procedure::{self, attempt};
 use admin::remote::Host;
 use admin::{Env, Error, reports};
 use corosync_conf::{MAX_LINKS, Section, address_key};
+use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
 
 use super::standing::{Links, Standing, links_of};
 use crate::new_cluster::FIRST_PORT;
@@ -100,6 +101,10 @@ fn advance(
 /// # Errors
 /// If a reload fails, or a new link does not work. The earlier reloads are then reversed.
 pub(super) fn run(env: &mut Env<'_>, conf: &Section, members: &[Host], target: &Links) -> Result<(), Error> {
+    // An interruption would leave the cluster on a temporary link. The signals stay blocked until the command exits, and each
+    // remaining step has a time limit.
+    let _ = SignalFd::new(&[SIGINT, SIGHUP, SIGTERM]);
+
     let stages = stages(links_of(conf), target);
     for index in 1..stages.len() {
         let Err(error) = advance(env, conf, members, &stages[index - 1], &stages[index]) else { continue };

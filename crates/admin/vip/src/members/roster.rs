@@ -33,6 +33,9 @@ reports! {
         Replaced { node: String } = Other(
             "{node} is online in the cluster, but the host that answers under its name is not. Check the names and addresses in --nodes"
         ),
+        OtherAddresses { node: String, addresses: String } = Other(
+            "{node} is in a cluster that has {addresses}, but not this address. To add this host to it, give one of its addresses"
+        ),
         NotHere { node: String } = Other("This host would not be in the running cluster. Name it in --nodes, or run the command on {node}"),
     }
 }
@@ -114,10 +117,18 @@ fn choose_anchor<'a>(
 
 /// A host without a cluster joins only one that has this virtual IP already. Otherwise a wrong name would take over a
 /// cluster that the user did not mean.
-fn cluster_with(answers: &Answers, wanted: &Wanted<'_>) -> Option<Listing> {
+fn cluster_with(answers: &Answers, wanted: &Wanted<'_>) -> Result<Option<Listing>, Error> {
     let has_address =
         |one: &Standing| wanted.addresses.iter().any(|address| one.configured.contains(&address.ip));
-    standings(answers).find_map(|(_, one)| one.listing.clone().filter(|_| has_address(one)))
+    let found = standings(answers).find_map(|(_, one)| one.listing.clone().filter(|_| has_address(one)));
+    if found.is_some() {
+        return Ok(found);
+    }
+
+    let other = standings(answers).find(|(_, one)| one.is_running && !one.configured.is_empty());
+    let Some((node, other)) = other else { return Ok(None) };
+    let addresses = Vec::from_iter(other.configured.iter().map(IpAddr::to_string)).join(", ");
+    Err(Error::failed(RosterReport::OtherAddresses { node: node.clone(), addresses }))
 }
 
 pub(super) fn resolved(members: &[String], given: &[String]) -> Vec<String> {
@@ -135,7 +146,7 @@ impl Roster {
         let own = conf::find(env.paths)?.as_ref().map(Listing::of);
         let cluster = match own {
             Some(own) => Some(own),
-            None => cluster_with(&standing::ask_all(env, &host::find_all(env.paths, given)?)?, wanted),
+            None => cluster_with(&standing::ask_all(env, &host::find_all(env.paths, given)?)?, wanted)?,
         };
         let Some(cluster) = cluster else { return Ok(None) };
 
@@ -162,7 +173,9 @@ impl Roster {
             entries: Vec::new(),
             reached_leaving: BTreeMap::new(),
         };
-        let mut issues = roster.check_names(wanted);
+        env.settle(roster.check_names(wanted))?;
+
+        let mut issues = Reports::default();
         roster.enter_named(env, &mut answers, &mut issues)?;
         roster.enter_leaving(answers, &mut issues);
         env.settle(issues)?;
