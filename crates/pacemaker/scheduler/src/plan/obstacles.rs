@@ -117,7 +117,8 @@ pub(super) fn solve(
             let first = need.prerequisite;
             let is_awaited = first.phase.raises_role()
                 || causes.has(first)
-                || state.resource_state(first.resource).blocked.is_some();
+                || state.resource_state(first.resource).blocked.is_some()
+                || awaits_stuck_step(state, outline, need);
             // A fencing does not wait for anything.
             let is_implied = !need.dependent.phase.raises_role()
                 && state
@@ -138,6 +139,28 @@ pub(super) fn solve(
 fn is_stuck(state: &ClusterState, step: Step) -> bool {
     let role = if step.phase == Phase::Demote { Role::Promoted } else { Role::Started };
     !step.phase.raises_role() && state.is_stuck_in(step.resource, role)
+}
+
+/// Whether a dependent has to wait for a stop or demotion that cannot happen, because its resource is unmanaged or blocked.
+fn awaits_stuck_step(state: &ClusterState, outline: &Outline, need: &Need<'_>) -> bool {
+    let Need { dependent, prerequisite: first, .. } = *need;
+    let instances = state.config.instances(first.resource);
+    let is_whole = instances.is_empty() || !state.is_controlled(first.resource);
+    if is_whole && first.phase == Phase::Stop {
+        return is_stuck(state, first);
+    }
+
+    // One instance must not keep a dependent running on all other nodes.
+    let nodes = &state.resource_state(dependent.resource).active_on;
+    let is_held = state.config.primitives(first.resource).any(|part| {
+        let is_beside = state.resource_state(part).active_on.iter().any(|node| nodes.contains(node));
+        is_stuck(state, first.phase.of(part)) && (is_whole || is_beside)
+    });
+    // Pacemaker waits for neither an instance nor a demotion. An address beside an unmanaged database therefore still recovers in
+    // place, and does not delay the shutdown of its node until that is fenced.
+    let gives_way = is_restart(state, outline, dependent)
+        || nodes.iter().any(|node| state.node_state(*node).shutting_down);
+    is_held && !dependent.phase.raises_role() && !gives_way
 }
 
 /// A resource on a node that can be neither reached nor fenced may go on running there.

@@ -171,3 +171,57 @@ fn a_ticket_that_freezes_stops_nothing_below_a_blocked_member() {
     example.constraints += "<rsc_ticket id='t' ticket='site' rsc='db-clone' loss-policy='freeze'/>";
     assert!(!has(&example.schedule(), "ip_stop_0 n1"));
 }
+
+fn with_stop_of_vg_after(example: Example, first: &str, action: &str) -> Example {
+    let settings = format!("first-action='{action}' then-action='stop' symmetrical='false'");
+    example.primitive("vg", "").order_with(first, "vg", &settings)
+}
+
+#[test]
+fn a_stop_waits_for_that_of_an_unmanaged_or_blocked_resource() {
+    let member = |meta, results| {
+        let example = Example::default().primitive("fs", meta).recorded("fs", 1, results);
+        example.primitive("web", meta).started("web", 1, 0).grouped("app")
+    };
+    for (name, first, example) in [
+        ("primitive", "fs", Example::default().primitive("fs", "is-managed=false").started("fs", 1, 0)),
+        ("group", "app", member("maintenance=true", "start=0@1")),
+        ("blocked member", "app", member("", "start=0@1 stop=1@2")),
+        ("clone", "fs-clone", Example::default().cloned("fs", "is-managed=false").started("fs", 1, 0)),
+    ] {
+        let example = with_stop_of_vg_after(example, first, "stop").started("vg", 1, 0).ban("vg", "n1");
+        let calls = calls(&example.schedule());
+        assert!(calls.iter().all(|call| !call.contains("vg")), "{name}: {calls:?}");
+    }
+}
+
+#[test]
+fn a_stop_does_not_wait_for_an_unmanaged_resource_that_is_stopped() {
+    let example = with_stop_of_vg_after(Example::default().primitive("fs", "is-managed=false"), "fs", "stop");
+    assert_eq!(calls(&example.started("vg", 1, 0).ban("vg", "n1").schedule()), ["start vg n2", "stop vg n1"]);
+}
+
+/// Pacemaker stops `vg` in both cases.
+#[test]
+fn a_blocked_instance_holds_a_stop_only_on_its_own_node() {
+    for (node, is_held) in [(1, true), (2, false)] {
+        let example = Example::default().cloned("fs", "").recorded("fs", node, "start=0@1 stop=1@2");
+        let example = with_stop_of_vg_after(example, "fs-clone", "stop").started("vg", 1, 0).ban("vg", "n1");
+        assert_eq!(has(&example.schedule(), "vg_stop_0 n1"), !is_held, "{node}");
+    }
+}
+
+/// Pacemaker stops `vg` in all three cases.
+#[test]
+fn an_unmanaged_primary_holds_a_stop_except_for_a_recovery_or_shutdown() {
+    let example = |results| {
+        let db = Example::default().cloned("db", "promotable=true is-managed=false");
+        let db = db.recorded("db", 1, "start=0@1 promote=0@2");
+        with_stop_of_vg_after(db, "db-clone", "demote").recorded("vg", 1, results)
+    };
+    assert_eq!(calls(&example("start=0@1").ban("vg", "n1").schedule()), [""; 0]);
+    assert_eq!(calls(&example("start=0@1 monitor=1@2").schedule()), ["start vg n1", "stop vg n1"]);
+
+    let leaving = Example { attributes: "shutdown=900".into(), ..example("start=0@1") };
+    assert!(has(&leaving.schedule(), "vg_stop_0 n1"));
+}
