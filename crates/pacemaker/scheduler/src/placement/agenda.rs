@@ -85,9 +85,7 @@ impl Agenda {
 }
 
 /// The dispensable colocations that close a loop of the score `INFINITY`. Each leads back to the unit that was reached first.
-fn closing_colocations(board: &Board<'_>, mut reached: Vec<Unit>) -> BTreeSet<ColocationIdx> {
-    reached.sort_by_key(|unit| !is_stuck_twice(board.state, *unit));
-
+fn closing_colocations(board: &Board<'_>, reached: Vec<Unit>) -> BTreeSet<ColocationIdx> {
     let is_binding = |link: &&Link| board.placement.colocation(link.colocation).score == Score::INFINITY;
     let links = |unit| board.relations.of(unit).primaries.iter().filter(is_binding);
     let primaries = |unit| links(unit).map(|link| link.other).chain(basis(board, unit)).collect();
@@ -111,15 +109,8 @@ fn is_dispensable(board: &Board<'_>, unit: Unit, link: &Link) -> bool {
     colocation.is_explicit()
         && matches!(link.other, Unit::Single(_))
         && primary.parent.is_none()
-        && (!board.state.is_stuck_in(colocation.primary, Role::Started)
-            || is_stuck_twice(board.state, link.other))
+        && !board.state.is_stuck_in(colocation.primary, Role::Started)
         && (primary.is_primitive() || unit.role().is_some() || nodes.count() > 0)
-}
-
-/// An unmanaged primitive that is active on several nodes counts on one of them, which must not stop its loop on another.
-fn is_stuck_twice(state: &ClusterState, unit: Unit) -> bool {
-    matches!(unit, Unit::Single(primitive)
-        if !state.is_controlled(primitive) && state.resource_state(primitive).active_on.len() > 1)
 }
 
 /// The position of each unit in a sequence, by slot.

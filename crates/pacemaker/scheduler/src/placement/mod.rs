@@ -298,14 +298,14 @@ impl<'a> Board<'a> {
         }
         let own = self.state.resource_state(resource);
         let source = own.partial_migration.map(|migration| migration.source);
-        // An unmanaged resource counts where its broken migration has left it, or else on the node whose maintenance holds it.
+        // An unmanaged resource counts where its broken migration has left it.
         let is_reached = |node| {
             !own.managed
                 && own.presences.iter().any(|presence| presence.node == node && presence.stands_for_migration)
         };
         let remoteness = |&node: &NodeIdx| {
             let condition = self.state.node_state(node);
-            (!condition.is_online_and_clean(), !is_reached(node), !condition.maintenance, self.rank[node])
+            (!condition.is_online_and_clean(), !is_reached(node), self.rank[node])
         };
         source.or_else(|| own.active_on.iter().copied().min_by_key(remoteness))
     }

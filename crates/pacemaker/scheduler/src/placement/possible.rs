@@ -83,7 +83,7 @@ fn fixed_nodes(board: &Board<'_>, unit: Unit) -> Option<NodeMask> {
     let state = board.state;
     match unit {
         Unit::Single(primitive) if !state.is_controlled(primitive) => {
-            Some(NodeMask::of(board.current_node(primitive)))
+            Some(NodeMask::of(state.resource_state(primitive).active_on.iter().copied()))
         }
         Unit::Single(primitive) => blocked_node(board, primitive).map(|node| NodeMask::single(node, true)),
         Unit::Instances(collective) | Unit::Promoted(collective) => {

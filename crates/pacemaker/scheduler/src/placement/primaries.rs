@@ -12,7 +12,7 @@ use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 impl Placement {
     /// The primitives through which a resource has a role, one for each instance, with their sites. A dependent that `needs_all`
-    /// of a group depends on its last member, unless the group is cloned.
+    /// of a group depends on its last member, unless the group is cloned. An unmanaged primitive counts wherever it is active.
     pub(crate) fn providers(
         &self,
         state: &ClusterState,
@@ -41,8 +41,20 @@ impl Placement {
             let site = self.site(state, member)?;
             role.is_none_or(|role| role == self.role(member)).then_some((member, site))
         };
-        instances.iter().filter_map(provider).collect()
+        let mut providers: Vec<_> = instances.iter().filter_map(provider).collect();
+        if let [(member, site)] = providers[..] {
+            let others = unmanaged_copies(state, member).iter().filter(|node| **node != site);
+            providers.extend(others.map(|node| (member, *node)));
+        }
+        providers
     }
+}
+
+/// The nodes of a primitive that should run once, but is active on several and is outside the cluster's control.
+pub(super) fn unmanaged_copies(state: &ClusterState, primitive: ResourceIdx) -> &[NodeIdx] {
+    let own = state.resource_state(primitive);
+    let is_single = state.config.instances(state.config.top(primitive)).is_empty();
+    if is_single && own.active_on.len() > 1 && !state.is_controlled(primitive) { &own.active_on } else { &[] }
 }
 
 /// The value by which a colocation compares nodes.

@@ -78,12 +78,15 @@ fn break_tie(
         return target;
     }
 
-    // Load is no reason to take a running dependent away from its other primary.
+    // Load is no reason to take a running dependent away from its other primary, or to change to another copy of a primary.
     let unit = Unit::Single(primitive);
-    match board.current_node(primitive).filter(is_tied) {
-        Some(current) if current != best && followers::would_strand(board, unit, wishes, current, best) => {
-            current
-        }
-        _ => best,
-    }
+    let is_copied = |primary: Unit| !primaries::unmanaged_copies(state, primary.resource()).is_empty();
+    let stays = |current| {
+        followers::would_strand(board, unit, wishes, current, best)
+            || board.relations.supports(unit).any(is_copied)
+    };
+    board
+        .current_node(primitive)
+        .filter(|node| *node != best && is_tied(node) && stays(*node))
+        .unwrap_or(best)
 }

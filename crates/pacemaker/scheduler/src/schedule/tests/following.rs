@@ -240,6 +240,18 @@ fn a_second_copy_of_an_unmanaged_resource_does_not_stop_its_loop_of_colocations(
     assert!(calls(&example.colocate("ip", "web").colocate("web", "ip").schedule()).is_empty());
 }
 
+/// Pacemaker counts the address only on the first of its nodes in the status section.
+#[test]
+fn a_dependent_stays_beside_either_copy_of_an_unmanaged_primary() {
+    for node in [1, 2] {
+        for meta in ["", "resource-stickiness=0"] {
+            let example = Example::default().running("ip", "is-managed=false").started("ip", 2, 0);
+            let example = example.primitive("proxy", meta).started("proxy", node, 0).colocate("proxy", "ip");
+            assert_eq!(calls(&example.schedule()), [""; 0], "{node} {meta}");
+        }
+    }
+}
+
 #[test]
 fn a_stack_outlasts_the_address_that_closes_its_loop_of_colocations() {
     for meta in ["", "is-managed=false"] {
