@@ -5,15 +5,14 @@ import random
 import re
 import sys
 import tempfile
-from collections import Counter
+from dataclasses import replace
 from pathlib import Path
 
 from .cluster import Cluster
-from .description import Architecture
+from .description import CLUSTERS, Architecture
 from .explorer import Explorer
+from .tally import Tally
 from .transitions import Scheduler
-
-CLUSTERS = Path(__file__).parent.parent / "clusters"
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -26,11 +25,12 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--recoveries", action="store_true", help="try all events, repairs and disturbed failovers")
     parser.add_argument("--walks", type=int, default=0, metavar="N", help="try N random series of four events")
     parser.add_argument("--seed", type=int, default=random.randrange(1_000_000), help="the default is a new one")
-    parser.add_argument("--minor", type=int, default=0, metavar="N", help="tolerate N slightly worse cases")
+    parser.add_argument("--minor", type=int, default=0, metavar="N", help="tolerate N minor ordinary cases")
     parser.add_argument("--replay", metavar="'EVENT; EVENT'", help="show the actions of one case")
+    parser.add_argument("--ours-leads", action="store_true", help="let the judged program handle all earlier events")
     parser.add_argument("--keep", type=Path, metavar="DIRECTORY", help="save the CIBs of a replay")
     parser.add_argument("--cache", default=":memory:", metavar="FILE", help="keep the answers of the reference")
-    parser.add_argument("--verbose", action="store_true", help="also show the differences that are not worse")
+    parser.add_argument("--verbose", action="store_true", help="also show the documented differences")
     return parser.parse_intermixed_args()
 
 
@@ -40,20 +40,20 @@ def explore(explorer: Explorer, name: str, arguments: argparse.Namespace) -> Non
         explorer.replay(cluster, arguments.replay.split("; "), arguments.keep)
         return
 
-    healthy = explorer.judge(cluster, ["start"]).cluster
+    started = explorer.judge(cluster, ["start"])
+    if not started:
+        return
     if arguments.events:
-        explorer.single_events(healthy, arguments.events)
+        explorer.single_events(started.cluster, arguments.events)
     if arguments.recoveries:
-        explorer.recoveries(healthy)
+        explorer.recoveries(started.cluster)
     if arguments.pairs:
-        explorer.pairs(healthy, arguments.pairs)
+        explorer.pairs(started.cluster, arguments.pairs)
+
     for number in range(arguments.walks):
-        explorer.walk(healthy, random.Random(f"{name} {arguments.seed} {number}"))
-
-
-def summary(counts: Counter[str]) -> str:
-    verdicts = ", ".join(f"{count} {verdict}" for verdict, count in sorted(counts.items()))
-    return f"{counts.total()} cases ({verdicts})"
+        walker = replace(explorer, is_ours_leading=explorer.is_ours_leading or number % 2 == 1)
+        if started := walker.judge(cluster, ["start"]):
+            walker.walk(started.cluster, random.Random(f"{name} {arguments.seed} {number}"))
 
 
 def main() -> int:
@@ -61,20 +61,21 @@ def main() -> int:
     if arguments.walks:
         print(f"seed {arguments.seed}")
 
-    total: Counter[str] = Counter()
-    grades: Counter[str] = Counter()
+    total = Tally()
     with tempfile.TemporaryDirectory() as directory:
         work = Path(directory)
         reference = Scheduler(arguments.reference, work, arguments.cache)
         for name in arguments.names or sorted(file.stem for file in CLUSTERS.glob("*.arch")):
-            explorer = Explorer(Scheduler(arguments.ours, work), reference, arguments.verbose)
+            explorer = Explorer(Scheduler(arguments.ours, work), reference, arguments.verbose, arguments.ours_leads)
             explore(explorer, name, arguments)
-            print(f"# {name}: {summary(explorer.counts)}", flush=True)
-            total += explorer.counts
-            grades += explorer.grades
+            print(f"# {name}: {explorer.tally}", flush=True)
+            total.update(explorer.tally)
 
-    print(summary(total))
-    return int(not total or grades["harmful"] > 0 or grades["minor"] > arguments.minor)
+    print(total)
+    failures = list(total.failures(arguments.minor))
+    for failure in failures:
+        print(f"FAILED: {failure}")
+    return 1 if failures else 0
 
 
 if __name__ == "__main__":

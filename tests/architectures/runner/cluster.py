@@ -146,12 +146,15 @@ class Cluster:
         # What has happened since the last event.
         self.interruptions: Counter[str] = Counter()
         self.dangers: Counter[str] = Counter()
+        # The broken invariants, which no case may add.
+        self.violations: Counter[str] = Counter()
 
     def copy(self) -> "Cluster":
         other = copy.copy(self)
         vars(other).update({name: copy.copy(value) for name, value in vars(self).items() if name != "architecture"})
         other.interruptions = Counter()
         other.dangers = Counter()
+        other.violations = Counter()
         return other
 
     def nodes_that_are(self, *states: str) -> list[str]:
@@ -164,6 +167,14 @@ class Cluster:
     def has_quorum(self) -> bool:
         size = len(self.architecture.nodes)
         return size == 2 or 2 * len(self.nodes_that_are("online", "booting")) > size
+
+    def lacks_quorum(self) -> bool:
+        """Whether this partition has to stop its resources. The architectures name no policy that does that."""
+        return not self.has_quorum() and "no-quorum-policy" not in self.architecture.options
+
+    def is_unmanaged(self, resource: str) -> bool:
+        top = self.architecture.top(resource).name
+        return (top, "is-managed") in self.overrides or (top, "maintenance") in self.overrides
 
     def host(self, node: str) -> str:
         launcher = self.architecture.launchers.get(node)
@@ -311,9 +322,9 @@ class Cluster:
         )
 
         if task == "start" and others and is_single and resource not in architecture.launchers:
-            self.dangers[f"{resource} runs twice"] += 1
+            self.violations[f"{resource} runs twice"] += 1
         if task == "promote" and others.count("Promoted") >= architecture.promoted_max(resource):
-            self.dangers[f"{resource} is promoted too often"] += 1
+            self.violations[f"{resource} is promoted too often"] += 1
 
         if task in ("start", "migrate_from"):
             self.dangers.update(f"a node lacks {name}" for name in self.exceeded_capacities(place))

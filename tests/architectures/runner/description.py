@@ -1,5 +1,6 @@
 """Reads the description of an architecture, and writes it as the configuration section of a CIB."""
 
+import copy
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -7,6 +8,7 @@ from pathlib import Path
 
 Settings = dict[str, str]
 Overrides = dict[tuple[str, str], str]
+CLUSTERS = Path(__file__).parent.parent / "clusters"
 AGENTS = {
     "fence": 'class="stonith" type="fence_dummy"',
     "remote": 'class="ocf" provider="pacemaker" type="remote"',
@@ -138,6 +140,7 @@ class Architecture:
         self.resources: dict[str, Resource] = {}
         self.constraints: list[Statement] = []
         self.variables: dict[str, list[str]] = {}
+        self.texts: dict[object, str] = {}
 
         for line in path.read_text().splitlines():
             if line.strip() and not line.startswith("#"):
@@ -167,6 +170,13 @@ class Architecture:
             case _:
                 self.constraints.append(statement)
 
+    def without(self, statements: list[Statement]) -> "Architecture":
+        """A copy that lacks some constraints."""
+        other = copy.copy(self)
+        other.constraints = [statement for statement in self.constraints if statement not in statements]
+        other.texts = {}
+        return other
+
     def guests(self) -> Iterator[tuple[str, str]]:
         """Each guest node, with the resource in which it runs."""
         for name, resource in self.resources.items():
@@ -186,6 +196,10 @@ class Architecture:
         """The first primitive in a resource."""
         members = self.resources[name].members
         return self.leader(members[0]) if members else name
+
+    def primitives(self, name: str) -> list[str]:
+        members = self.resources[name].members
+        return [primitive for member in members for primitive in self.primitives(member)] or [name]
 
     def promoted_max(self, name: str) -> int:
         settings = self.top(name).settings
@@ -243,6 +257,12 @@ class Architecture:
 
     def xml(self, overrides: Overrides, further_constraints: list[str]) -> str:
         """The owner of an override is a resource, "node NAME" or "cluster"."""
+        key = (*overrides.items(), *further_constraints)
+        if key not in self.texts:
+            self.texts[key] = self.configuration_xml(overrides, further_constraints)
+        return self.texts[key]
+
+    def configuration_xml(self, overrides: Overrides, further_constraints: list[str]) -> str:
         constraints = self.constraints + [Statement.parse(line) for line in further_constraints]
         deleted = {
             name for name in self.resources if {(name, "deleted"), (self.top(name).name, "deleted")} & overrides.keys()

@@ -2,58 +2,66 @@
 
 import random
 import re
-from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from .cluster import ROLE_AFTER, Cluster
-from .services import services
-from .transitions import Run, Scheduler, settle
-from .verdicts import compare, is_harmful
+from .differences import Comparison
+from .services import describe, services
+from .tally import Tally, is_ordinary
+from .transitions import NoPlanError, Run, Scheduler, settle
+from .verdicts import Verdict, compare
 
 WALK_LENGTH = 4
-ACCEPTED = (Path(__file__).parent.parent / "accepted.txt").read_text().splitlines()
 
 
 @dataclass
 class Explorer:
     ours: Scheduler
     reference: Scheduler
-    is_verbose: bool
-    counts: Counter[str] = field(default_factory=Counter)
-    grades: Counter[str] = field(default_factory=Counter)
+    is_verbose: bool = False
+    # Whether our scheduler handles the events before the last one. It then meets the states that it has created.
+    is_ours_leading: bool = False
+    tally: Tally = field(default_factory=Tally)
     seen: set[int] = field(default_factory=set)
+
+    @property
+    def leader(self) -> Scheduler:
+        return self.ours if self.is_ours_leading else self.reference
 
     def advance(self, cluster: Cluster, event: str) -> Cluster:
         event, _, steps = event.partition(" @")
         later = cluster if event == "start" else cluster.after(event)
-        return settle(self.reference, later, float(steps)).cluster if steps else later
+        return settle(self.leader, later, float(steps)).cluster if steps else later
 
-    def judge(self, cluster: Cluster, events: list[str]) -> Run:
-        """Compares the schedulers on the last event, and returns the run of the reference."""
-        start = self.advance(cluster, events[-1])
-        reference = settle(self.reference, start)
-        identity = hash((*reference.plans, *start.faults.items()))
+    def judge(self, cluster: Cluster, events: list[str]) -> Run | None:
+        """Compares the schedulers on the last event. Returns the run of the leader, unless a plan is missing."""
+        try:
+            start = self.advance(cluster, events[-1])
+            reference = settle(self.reference, start)
 
-        # If the last node crashes, nothing fences it, and the model would count its resources as running.
-        has_crashed = any(" crashes " in event for event in events) and not reference.cluster.nodes_that_are("online")
-        if identity in self.seen or has_crashed:
-            return reference
-        self.seen.add(identity)
+            # If the last node crashes, nothing fences it, and the model would count its resources as running.
+            has_crash = any(" crashes " in event for event in events)
+            is_judged = bool(reference.cluster.nodes_that_are("online")) or not has_crash
+            identity = hash((is_ordinary(events), *reference.plans, *start.faults.items()))
+            if is_judged and identity not in self.seen:
+                self.seen.add(identity)
+                case = Comparison(start, settle(self.ours, start), reference, self.reference)
+                self.record(cluster, events, *compare(case))
+                return case.ours if self.is_ours_leading else reference
+            return settle(self.ours, start) if self.is_ours_leading else reference
+        except NoPlanError as error:
+            verdict = Verdict.SKIPPED if error.scheduler is self.reference else Verdict.UNSAFE
+            self.record(cluster, events, verdict, str(error))
+            return None
 
-        ours = settle(self.ours, start)
-        verdict, details = compare(ours, reference)
-
-        self.counts[verdict] += 1
-        case = f"{cluster.architecture.name} '{'; '.join(events)}'"
-        if verdict in ("worse", "mixed"):
-            grade = "accepted" if case in ACCEPTED else "harmful" if is_harmful(ours, reference) else "minor"
-            self.grades[grade] += 1
-            print(f"{verdict} {case} {details} ({grade})", flush=True)
-        elif self.is_verbose and verdict != "equal":
-            print(f"{verdict} {case} {details}", flush=True)
-        return reference
+    def record(self, cluster: Cluster, events: list[str], verdict: Verdict, details: str) -> None:
+        self.tally.add(events, verdict)
+        if verdict != Verdict.EQUAL and (verdict != Verdict.DOCUMENTED or self.is_verbose):
+            kind = "ordinary" if is_ordinary(events) else "irregular"
+            leader = " --ours-leads" if self.is_ours_leading else ""
+            print(f"{verdict} {kind} {cluster.architecture.name}{leader} '{'; '.join(events)}' {details}", flush=True)
 
     def single_events(self, healthy: Cluster, pattern: re.Pattern[str]) -> None:
         for event in filter(pattern.search, all_events(healthy)):
@@ -63,6 +71,8 @@ class Explorer:
         """Tries each event, each repair after it, and each way to disturb a failover."""
         for event in all_events(healthy):
             run = self.judge(healthy, [event])
+            if not run:
+                continue
             if run.cluster.nodes_that_are("online"):
                 for second in run.cluster.repairs():
                     self.judge(run.cluster, [event, second])
@@ -72,10 +82,10 @@ class Explorer:
 
     def pairs(self, healthy: Cluster, pattern: re.Pattern[str]) -> None:
         for first in filter(pattern.search, all_events(healthy)):
-            cluster = settle(self.reference, healthy.after(first)).cluster
-            if cluster.nodes_that_are("online"):
-                for second in filter(pattern.search, all_events(cluster)):
-                    self.judge(cluster, [first, second])
+            run = self.judge(healthy, [first])
+            if run and run.cluster.nodes_that_are("online"):
+                for second in filter(pattern.search, all_events(run.cluster)):
+                    self.judge(run.cluster, [first, second])
 
     def walk(self, cluster: Cluster, dice: random.Random) -> None:
         events: list[str] = []
@@ -92,32 +102,30 @@ class Explorer:
             ]
             event = dice.choice(dice.choice([kind for kind in kinds if kind]))
             run = self.judge(cluster, [*events, event])
-            if run.changes and dice.random() < 0.3:
+            if run and run.changes and dice.random() < 0.3:
                 event = dice.choice([event, *disturbances(event, run, ("fails", "crashes"))])
                 run = self.judge(cluster, [*events, event])
+            if not run:
+                return
             cluster = self.advance(cluster, event) if " @" in event else run.cluster
             events.append(event)
 
     def replay(self, cluster: Cluster, events: list[str], keep: Path | None) -> None:
         for event in events[:-1] if events[0].startswith("start") else ["start", *events[:-1]]:
             cluster = self.advance(cluster, event)
-            cluster = cluster if " @" in event else settle(self.reference, cluster).cluster
+            cluster = cluster if " @" in event else settle(self.leader, cluster).cluster
         start = self.advance(cluster, events[-1])
-        print(f"before: {describe(start)}")
+        print(f"before: {describe(services(start))}")
 
         for side, scheduler in (("ours", self.ours), ("reference", self.reference)):
             run = settle(scheduler, start)
-            print(f"{side}: {' > '.join(run.trace)}\n  at rest: {describe(run.cluster)}")
+            print(f"{side}: {' > '.join(run.trace)}\n  at rest: {describe(services(run.cluster))}")
             if keep:
                 keep.mkdir(parents=True, exist_ok=True)
                 for number, cib in enumerate(run.plans):
                     (keep / f"{side}-{number}.xml").write_text(cib)
 
         self.judge(cluster, events)
-
-
-def describe(cluster: Cluster) -> str:
-    return " ".join(f"{resource}{'*' * (role == 'Promoted')}@{node}" for resource, role, node in services(cluster))
 
 
 def all_events(cluster: Cluster) -> list[str]:

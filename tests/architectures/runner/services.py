@@ -1,7 +1,7 @@
 """What the clients of a cluster can use."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cache
 
 from .cluster import Cluster
@@ -24,6 +24,10 @@ def services(cluster: Cluster) -> list[Service]:
     )
 
 
+def describe(running: Iterable[Service]) -> str:
+    return " ".join(f"{resource}{'*' * (role == 'Promoted')}@{node}" for resource, role, node in sorted(running))
+
+
 def broken_colocations(cluster: Cluster, running: list[Service]) -> Iterator[tuple[list[str], str]]:
     """The dependent, primary and score of each broken colocation, with the node."""
 
@@ -44,9 +48,48 @@ def broken_colocations(cluster: Cluster, running: list[Service]) -> Iterator[tup
                 yield from ((statement.words, node) for node in nodes(dependent) - nodes(primary))
 
 
+def is_forfeited(cluster: Cluster, service: Service) -> bool:
+    """Whether another partition or site may take a role over, because quorum or its ticket is lost."""
+    resource, role, _ = service
+    top = cluster.architecture.top(resource).name
+    return cluster.lacks_quorum() or any(
+        statement.words[0] in (top, f"{top}:{role}") and cluster.tickets[statement.words[1]] == "false"
+        for statement in cluster.architecture.constraints
+        if statement.keyword == "ticket"
+    )
+
+
+def is_banned(cluster: Cluster, service: Service) -> bool:
+    resource, role, node = service
+    top = cluster.architecture.top(resource).name
+    return any(f"locate {subject} -INFINITY {node}" in cluster.constraints for subject in (top, f"{top}:{role}"))
+
+
+def is_wanted(cluster: Cluster, service: Service) -> bool:
+    """Whether the administrator allows a role on its node."""
+    resource, role, node = service
+    limits = {cluster.overrides.get((name, "target-role")) for name in (resource, cluster.architecture.top(resource).name)}
+    is_disabled = "Stopped" in limits or (role == "Promoted" and "Unpromoted" in limits)
+    return not (is_disabled or cluster.is_leaving(node) or is_banned(cluster, service) or is_forfeited(cluster, service))
+
+
+def wanted_offers(cluster: Cluster) -> set[Service]:
+    """The offers that the administrator allows. A scheduler gains nothing by running the others."""
+    allowed = []
+    for resource, role, node in services(cluster):
+        if is_wanted(cluster, (resource, role, node)):
+            allowed.append((resource, role, node))
+        elif is_wanted(cluster, (resource, "Started", node)):
+            allowed.append((resource, "Started", node))
+    return offers_among(cluster, allowed)
+
+
 def offers(cluster: Cluster) -> set[Service]:
+    return offers_among(cluster, services(cluster))
+
+
+def offers_among(cluster: Cluster, running: list[Service]) -> set[Service]:
     """The services that have their mandatory primaries. A promoted instance also counts as started."""
-    running = services(cluster)
     useless = {
         (dependent, node)
         for (dependent, _, amount), node in broken_colocations(cluster, running)

@@ -7,13 +7,15 @@ import sqlite3
 import subprocess
 import xml.etree.ElementTree as ET
 import zlib
+from collections import Counter
 from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
 
 from .cluster import ROLE_AFTER, Action, Cluster, Place
 from .description import attributes
-from .services import Service, offers, services
+from .orderings import broken_orderings
+from .services import Service, is_wanted, offers, services
 
 TRANSITIONS_MAX = 20
 Graph = dict[str, Action]
@@ -42,10 +44,19 @@ def parse_graph(text: bytes) -> Graph:
     return graph
 
 
+class NoPlanError(Exception):
+    """A scheduler has refused its input, or has crashed."""
+
+    def __init__(self, scheduler: "Scheduler") -> None:
+        super().__init__(f"{scheduler.command} gives no plan")
+        self.scheduler = scheduler
+
+
 class Scheduler:
     def __init__(self, command: str, work: Path, cache_file: str = ":memory:") -> None:
         self.command = command
         self.work = work
+        self.environment = {"PATH": os.environ["PATH"], "LC_ALL": "C", "TZ": "UTC", "CIB_shadow_dir": str(work)}
         self.answers = sqlite3.connect(cache_file, isolation_level=None, timeout=60)
         self.answers.executescript(
             "PRAGMA journal_mode=WAL; PRAGMA synchronous=OFF; "
@@ -62,10 +73,14 @@ class Scheduler:
         answer.unlink(missing_ok=True)
         subprocess.run(
             [*shlex.split(self.command), "-x", source, "-Q", "-R", "-G", answer],
-            capture_output=True,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
             check=False,
-            env=dict(os.environ, LC_ALL="C", TZ="UTC", CIB_shadow_dir=str(self.work)),
+            env=self.environment,
         )
+        if not answer.exists():
+            raise NoPlanError(self)
+
         text = answer.read_bytes()
         self.answers.execute("INSERT OR IGNORE INTO answers VALUES (?, ?)", [question, zlib.compress(text, 1)])
         return parse_graph(text)
@@ -82,6 +97,8 @@ class Run:
     trace: list[str] = field(default_factory=list)
     changes: list[Action] = field(default_factory=list)
     steps: int = 0
+    # The changes that the last transition has planned but could not reach.
+    stalled: list[Action] = field(default_factory=list)
 
     def execute(self, graph: Graph, steps_max: float | None) -> None:
         """Performs all actions that are ready at once, step by step."""
@@ -105,6 +122,8 @@ class Run:
                 self.steps += 1
                 return
             before = offers(self.cluster) if changes else set()
+            for action in changes:
+                self.cluster.violations |= Counter(set(broken_orderings(self.cluster, action)))
             is_aborted |= is_overtaken and not graph[ready[0]].is_pseudo
             is_aborted |= not all([self.cluster.perform(graph[key]) for key in ready])
             if changes:
@@ -114,7 +133,8 @@ class Run:
                 self.steps += 1
                 is_aborted |= self.steps == steps_max
 
-        if not is_aborted and any(is_change(graph[key]) for key in graph.keys() - done):
+        self.stalled = [] if is_aborted else [graph[key] for key in graph.keys() - done if is_change(graph[key])]
+        if self.stalled:
             self.cluster.interruptions["a transition stalls"] = 1
 
     def count_interruptions(self, before: set[Service], changes: list[Action]) -> None:
@@ -126,7 +146,9 @@ class Run:
             if action.task == "stop"
             for role in ("Started", "Promoted")
         }
-        for resource, role, _ in lost:
+        for resource, role, node in lost:
+            if role == "Promoted" and not is_wanted(self.cluster, (resource, role, node)):
+                continue
             verb = "demote" if role == "Promoted" else "migrate" if resource in migrating else "stop"
             self.cluster.interruptions[f"{verb} {resource}"] += 1
             if verb == "stop" and self.cluster.architecture.setting(resource, "allow-migrate"):
@@ -151,6 +173,7 @@ def settle(scheduler: Scheduler, start: Cluster, steps_max: float | None = None)
         is_repeated = cib in run.plans
         graph = run.plans[cib] = scheduler.plan(cib)
         if all(action.is_pseudo for action in graph.values()) and not run.cluster.in_flight:
+            run.stalled = []
             return run
         run.trace.append(f"(plan {number})")
         run.execute(graph, steps_max)

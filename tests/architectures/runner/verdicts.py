@@ -1,16 +1,32 @@
-"""Decides which of two runs has served the cluster better."""
+"""Judges our run of a case by that of the reference."""
 
 from collections import Counter
 from collections.abc import Iterator
+from enum import StrEnum, auto
 from functools import cache
+from typing import NamedTuple
 
 from .cluster import Cluster
-from .services import broken_colocations, family, offers, services
+from .differences import Comparison, documented_difference
+from .services import broken_colocations, describe, family, services, wanted_offers
 from .transitions import Graph, Run, is_change
 
+COSTS_SHOWN = 8
 NOTIFIED_NODES = [
     f"notify_{name}_uname" for name in ("active", "promoted", "unpromoted", "start", "stop", "promote", "demote")
 ]
+
+
+class Verdict(StrEnum):
+    """The README defines these."""
+
+    UNSAFE = auto()
+    HARMFUL = auto()
+    MISPLACED = auto()
+    MINOR = auto()
+    DOCUMENTED = auto()
+    EQUAL = auto()
+    SKIPPED = auto()
 
 
 def orderings(graph: Graph) -> dict[str, set[str]]:
@@ -64,16 +80,35 @@ def plan_defects(ours: Graph, reference: Graph) -> Iterator[str]:
         )
 
 
-def costs(cluster: Cluster) -> tuple[Counter[str], ...]:
-    """Dangers, missing services, and lesser costs. In each, less is better."""
+class Costs(NamedTuple):
+    """What a run has cost, the gravest kind first. In each, less is better."""
+
+    violations: Counter[str]
+    dangers: Counter[str]
+    missing: Counter[str]
+    lesser: Counter[str]
+
+    def beyond(self, other: "Costs") -> "Costs":
+        return Costs(*(own - theirs for own, theirs in zip(self, other, strict=True)))
+
+    def is_harmful(self) -> bool:
+        is_disruptive = any(cost.startswith(("demote ", "fence ")) for cost in self.lesser)
+        return bool(self.dangers or self.missing) or is_disruptive
+
+    def __str__(self) -> str:
+        return ", ".join([cost for kind in self for cost in sorted(kind)][:COSTS_SHOWN])
+
+
+def costs(cluster: Cluster) -> Costs:
     dangers = cluster.dangers.copy()
     lesser = cluster.interruptions.copy()
     missing: Counter[str] = Counter()
     running = services(cluster)
 
-    if cluster.has_quorum() or "no-quorum-policy" in cluster.architecture.options:
-        missing.subtract(f"{resource} is not {role.lower()}" for resource, role, _ in offers(cluster))
-    else:
+    if cluster.architecture.has_fencing:
+        dangers.update(f"{node} is not fenced" for node in cluster.nodes_that_are("lost"))
+    missing.subtract(f"{resource} is not {role.lower()}" for resource, role, _ in wanted_offers(cluster))
+    if cluster.lacks_quorum():
         dangers.update(
             f"{resource} is {role.lower()} without quorum"
             for resource, role, node in running
@@ -84,70 +119,41 @@ def costs(cluster: Cluster) -> tuple[Counter[str], ...]:
         (dangers if "INFINITY" in amount else lesser)[
             f"{dependent} is {'beside' if amount[0] == '-' else 'apart from'} {primary}"
         ] += 1
-    for resource, role, node in running:
-        top = cluster.architecture.top(resource)
-        if top.kind == "bundle" and f"locate {top.name}:{role} -INFINITY {node}" in cluster.constraints:
-            dangers[f"{resource} is promoted against a ban"] += 1
 
     if not any(name.startswith("maintenance") for _, name in cluster.overrides):
         lesser.update(
             f"{family(place.resource)} is unwatched" for place in cluster.roles.keys() - cluster.monitors.keys()
         )
-    return dangers, missing, lesser
+    return Costs(cluster.violations, dangers, missing, lesser)
 
 
-def is_harmful(ours: Run, reference: Run) -> bool:
-    """Whether our run has a further danger, missing service, demotion or fencing."""
-    pairs = list(zip(costs(ours.cluster), costs(reference.cluster), strict=True))
-    dangers, missing, lesser = (own - right for own, right in pairs)
-    _, kept, spared = (right - own for own, right in pairs)
-    for name in ours.cluster.architecture.resources:
-        if ours.cluster.overrides.get((ours.cluster.architecture.top(name).name, "target-role")) == "Stopped":
-            del missing[f"{name} is not started"]
-
-    # A stalled reference has only failed to carry out a requested stop. A stop below a dependent remains a danger.
-    if "a transition stalls" in reference.cluster.interruptions:
-        missing -= Counter(
-            f"{resource} is not started"
-            for resource, role, node in offers(reference.cluster) - offers(ours.cluster)
-            if role == "Started" and reference.cluster.is_leaving(node)
-        )
-
-    # If capacity is short, a running service may stay instead of one for which the reference stops it.
-    left_alone = sum(count for cost, count in kept.items() if f"stop {cost.split()[0]}" in spared)
-    if "placement-strategy" in ours.cluster.architecture.options and left_alone >= missing.total():
-        missing.clear()
-
-    # Beside a blocked resource, each scheduler may have to break another colocation.
-    is_trade = all(" is apart from " in cost for cost in dangers) and compare(ours, reference)[0] == "mixed"
-    is_disruptive = any(cost.startswith(("demote ", "fence ")) for cost in lesser)
-    return bool(missing) or is_disruptive or (bool(dangers) and not is_trade)
-
-
-def compare(ours: Run, reference: Run) -> tuple[str, str]:
-    """The gravest kind of cost that differs decides."""
-    own = costs(ours.cluster)
-    right = costs(reference.cluster)
+def further_costs(ours: Run, reference: Run) -> Costs:
+    further = costs(ours.cluster).beyond(costs(reference.cluster))
     for cib in ours.plans.keys() & reference.plans.keys():
         # Without quorum, the reference announces stops on nodes that it cannot reach.
         defects = plan_defects(ours.plans[cib], reference.plans[cib])
-        own[-1].update(
+        further.lesser.update(
             defect for defect in defects if 'have-quorum="1"' in cib or not defect.startswith("other notify")
         )
+    return further
 
-    differences = [
-        (sorted(one - other), sorted(other - one)) for one, other in zip(own, right, strict=True) if one != other
-    ]
-    if differences:
-        losses, gains = differences[0]
-        sides = {
-            side: [item for pair in differences for item in pair[index]]
-            for index, side in enumerate(("ours", "reference"))
-        }
-        details = "; ".join(f"{side}: {', '.join(items[:8])}" for side, items in sides.items() if items)
-        return "mixed" if losses and gains else "worse" if losses else "better", details
 
-    moved = sorted(set(services(ours.cluster)) - set(services(reference.cluster)))
-    return "elsewhere" if moved else "equal", ", ".join(
-        f"{resource} {role} on {node}" for resource, role, node in moved[:8]
-    )
+def compare(case: Comparison) -> tuple[Verdict, str]:
+    """The verdict on our run, with its details. No gain makes up for a further cost."""
+    further = further_costs(case.ours, case.reference)
+    sides = {
+        "costs": str(further),
+        "only ours": describe(case.only_ours),
+        "only the reference": describe(case.only_reference),
+    }
+    details = "; ".join(f"{side}: {text}" for side, text in sides.items() if text)
+
+    if further.violations:
+        return Verdict.UNSAFE, details
+    if further.is_harmful():
+        return Verdict.HARMFUL, details
+    if not case.only_ours and not case.only_reference:
+        return Verdict.MINOR if further.lesser else Verdict.EQUAL, details
+    if difference := documented_difference(case):
+        return Verdict.DOCUMENTED, f"{details} ({difference})"
+    return Verdict.MISPLACED, details

@@ -1,0 +1,198 @@
+"""The documented differences that permit another final placement than that of the reference.
+
+Each predicate explains the whole difference of a case, or nothing. None is asked about a case that is harmful or unsafe.
+Where it can, a predicate has the reference confirm its explanation on a changed input.
+"""
+
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import cached_property
+
+from .cluster import Cluster
+from .description import Statement, qualified
+from .services import Service, is_banned, is_forfeited, offers, offers_among, services
+from .transitions import Graph, Run, Scheduler, is_change, settle
+
+
+@dataclass
+class Comparison:
+    """The runs of both schedulers from one state."""
+
+    start: Cluster
+    ours: Run
+    reference: Run
+    reference_scheduler: Scheduler
+
+    @cached_property
+    def only_ours(self) -> list[Service]:
+        return surplus(self.ours, self.reference)
+
+    @cached_property
+    def only_reference(self) -> list[Service]:
+        return surplus(self.reference, self.ours)
+
+    def we_only_give_up(self, fits: Callable[[Service], bool]) -> bool:
+        """Whether the whole difference is that we have stopped or demoted services that fit."""
+        demoted = {(resource, "Started", node) for resource, role, node in self.only_reference if role == "Promoted"}
+        return demoted.issuperset(self.only_ours) and all(map(fits, self.only_reference))
+
+    def only_nodes_differ(self) -> bool:
+        own = sorted((resource, role) for resource, role, _ in self.only_ours)
+        return own == sorted((resource, role) for resource, role, _ in self.only_reference)
+
+    def reference_rests_in(self, cluster: Cluster) -> bool:
+        return not changes(self.reference_scheduler.plan(cluster.xml()))
+
+    def differing_tops(self) -> set[str]:
+        return {self.start.architecture.top(resource).name for resource, _, _ in self.only_ours + self.only_reference}
+
+
+def surplus(run: Run, other: Run) -> list[Service]:
+    return list((Counter(services(run.cluster)) - Counter(services(other.cluster))).elements())
+
+
+def changes(graph: Graph) -> set[str]:
+    return {action.label for action in graph.values() if is_change(action)}
+
+
+def colocations(cluster: Cluster) -> list[Statement]:
+    return [statement for statement in cluster.architecture.constraints if statement.keyword == "colocate"]
+
+
+def colocated_with(cluster: Cluster, tops: set[str]) -> set[str]:
+    """These resources, and those that any chain of colocations connects with them."""
+    reached = set(tops)
+    for _ in colocations(cluster):
+        for statement in colocations(cluster):
+            names = {qualified(word)[0] for word in statement.words[:-1]}
+            if names & reached:
+                reached |= names
+    return reached
+
+
+def is_forfeit(case: Comparison) -> bool:
+    """The reference keeps roles, or their dependents, that are lost with quorum or a ticket."""
+    cluster = case.reference.cluster
+    kept = [service for service in services(cluster) if not is_forfeited(cluster, service)]
+    lost = offers(cluster) - offers_among(cluster, kept)
+    return case.we_only_give_up(lambda service: service in lost or is_forfeited(cluster, service))
+
+
+def is_dependent_without_primary(case: Comparison) -> bool:
+    """The reference keeps a dependent running where its mandatory primary is not."""
+    supported = offers(case.reference.cluster)
+    return case.we_only_give_up(lambda service: service not in supported)
+
+
+def is_ban_of_promoted_bundle(case: Comparison) -> bool:
+    """The reference ignores the ban of a bundle's promoted role."""
+
+    def fits(service: Service) -> bool:
+        resource, role, _ = service
+        is_bundled = case.start.architecture.top(resource).kind == "bundle"
+        return is_bundled and role == "Promoted" and is_banned(case.start, service)
+
+    return case.we_only_give_up(fits) and len(case.only_ours) == len(case.only_reference)
+
+
+def is_stalled_stop(case: Comparison) -> bool:
+    """The reference has planned the same stops, but its transition stalls before them."""
+    cluster = case.reference.cluster
+    stalled = {
+        (action.place.resource, cluster.host(action.place.node))
+        for action in case.reference.stalled
+        if action.task == "stop"
+    }
+    return not case.only_ours and all((resource, node) in stalled for resource, _, node in case.only_reference)
+
+
+def is_held_by_ordering(case: Comparison) -> bool:
+    """We keep a resource in place that the reference stops against a mandatory ordering."""
+    broken = case.reference.cluster.violations - case.ours.cluster.violations
+    held = {violation.split()[1] for violation in broken if violation.startswith("stop ")}
+    differing = {resource for resource, _, _ in case.only_ours + case.only_reference}
+    return differing <= held and set(case.only_ours) <= set(services(case.start))
+
+
+def is_failure_of_needless_action(case: Comparison) -> bool:
+    """The reference repeats an action on a healthy resource, and that fails. Otherwise it would end as we do."""
+    performed = {(action.task, action.place) for action in case.ours.changes}
+    spared = case.start.copy()
+    spared.faults = {key: fault for key, fault in spared.faults.items() if key in performed}
+    if spared.faults == case.start.faults:
+        return False
+    return services(settle(case.reference_scheduler, spared).cluster) == services(case.ours.cluster)
+
+
+def is_timing(case: Comparison) -> bool:
+    """The reference plans the same changes from each of our states. Only the points of the aborts differ."""
+    return all(changes(plan) == changes(case.reference_scheduler.plan(cib)) for cib, plan in case.ours.plans.items())
+
+
+def is_ban_of_immobile_dependent(case: Comparison) -> bool:
+    """The reference moves a primary for the bans or failures of a dependent that is unmanaged or stays stopped."""
+    cluster = case.ours.cluster.copy()
+    architecture = cluster.architecture
+    running = {resource for resource, _, _ in services(cluster)}
+    dependents = {qualified(statement.words[0])[0] for statement in colocations(cluster)} & architecture.resources.keys()
+    stopped = {name for top in dependents for name in architecture.primitives(top) if name not in running}
+    immobile = {top for top in dependents if cluster.is_unmanaged(top) or stopped >= set(architecture.primitives(top))}
+
+    locations = [one for one in architecture.constraints if one.keyword == "locate" and one.words[0] in immobile]
+    cluster.architecture = architecture.without([one for one in locations if one.words[1] == "-INFINITY"])
+    cluster.constraints = [line for line in cluster.constraints if line.split()[1] not in immobile]
+    for place in cluster.failed_places():
+        if place.resource in stopped:
+            cluster.erase_history(place)
+    if cluster.xml() == case.ours.cluster.xml():
+        return False
+
+    cluster.overrides |= {(name, "target-role"): "Stopped" for name in stopped}
+    related = colocated_with(cluster, immobile | {architecture.top(name).name for name in stopped})
+    return case.only_nodes_differ() and case.differing_tops() <= related and case.reference_rests_in(cluster)
+
+
+def is_dependent_of_unpromoted_role(case: Comparison) -> bool:
+    """The reference promotes the instance on the node that a dependent of the unpromoted role prefers."""
+    cluster = case.ours.cluster.copy()
+    statements = [statement for statement in colocations(cluster) if statement.words[1].endswith(":Unpromoted")]
+    cluster.architecture = cluster.architecture.without(statements)
+
+    clones = {qualified(statement.words[1])[0] for statement in statements}
+    return bool(clones & case.differing_tops()) and case.only_nodes_differ() and case.reference_rests_in(cluster)
+
+
+def is_choice_by_load(case: Comparison) -> bool:
+    """The scores of the nodes are equal, so the least stickiness makes the reference accept our choice."""
+    cluster = case.ours.cluster.copy()
+    architecture = cluster.architecture
+    if any(role == "Promoted" for _, role, _ in case.only_ours):
+        return False
+
+    has_strategy = "placement-strategy" in architecture.options
+    for resource, _, _ in case.only_ours:
+        stickiness = architecture.setting(resource, "resource-stickiness")
+        if (stickiness or "resource-stickiness" in architecture.defaults) and not has_strategy:
+            return False
+        cluster.overrides[resource, "resource-stickiness"] = "1"
+    return case.only_nodes_differ() and case.reference_rests_in(cluster)
+
+
+# The README leads from each name to the row in the manual that documents the difference.
+DIFFERENCES: dict[str, Callable[[Comparison], bool]] = {
+    "forfeit": is_forfeit,
+    "dependent without primary": is_dependent_without_primary,
+    "ban of a promoted bundle": is_ban_of_promoted_bundle,
+    "stalled stop": is_stalled_stop,
+    "held by an ordering": is_held_by_ordering,
+    "needless action": is_failure_of_needless_action,
+    "timing": is_timing,
+    "immobile dependent": is_ban_of_immobile_dependent,
+    "dependent of the unpromoted role": is_dependent_of_unpromoted_role,
+    "load": is_choice_by_load,
+}
+
+
+def documented_difference(case: Comparison) -> str | None:
+    return next((name for name, applies in DIFFERENCES.items() if applies(case)), None)
