@@ -16,7 +16,7 @@ use cib_model::resource::Resource;
 use cib_model::vip::{Part, VirtualIp};
 use serde::{Deserialize, Serialize};
 
-use super::fast;
+use super::{QuorumRule, fast};
 
 /// With three, another node has a whole interval to report a common failure before this one counts as failed.
 const DEFAULT_FALL: u32 = 3;
@@ -82,8 +82,14 @@ pub struct Request {
     /// Each is `IP[/PREFIX][@INTERFACE[:LABEL]]`.
     pub addresses: Vec<String>,
     pub id: Option<String>,
-    /// The nodes of the cluster that is created if there is none.
+    /// The nodes that the cluster is to have, as names of known hosts. Empty to keep the present ones.
     pub nodes: Vec<String>,
+    /// The addresses by which the user has given some of them.
+    #[serde(default)]
+    pub node_addresses: BTreeMap<String, IpAddr>,
+    /// The members whose removal the user has confirmed. `nodes` must not have them.
+    #[serde(default)]
+    pub removed_nodes: Vec<String>,
     /// For the addresses that name none.
     pub interface: Option<String>,
     /// Further interfaces that must be up.
@@ -115,6 +121,9 @@ pub struct Request {
     pub prefer_delay: Option<Millis>,
     /// Set explicit timeouts for the fastest failover.
     pub is_fast: bool,
+    /// Without this, a stored virtual IP keeps its rule, and a new one needs quorum only with fencing.
+    #[serde(default)]
+    pub quorum: Option<QuorumRule>,
 }
 
 /// The options of one check; `None` stands for the default.
@@ -323,6 +332,7 @@ impl Request {
             prefer: vip.preferred_node().map(str::to_string),
             prefer_delay: of_checks("stable_ms").and_then(|text| text.parse().ok()).map(Millis),
             is_fast: fast::saved_by(vip).is_some(),
+            quorum: vip.has_chosen_quorum().then_some(QuorumRule::Majority),
             ..Request::default()
         };
         request.add_checks(vip.checks.iter().filter_map(TimedCheck::of).collect());
@@ -454,6 +464,7 @@ impl Request {
             words.extend(values.iter().map(|value| format!("--{name} {}", quoted(value))));
         }
         words.extend(self.is_fast.then(|| "--fast".into()));
+        words.extend(self.quorum.map(|rule| rule.option().into()));
         words.join(" ")
     }
 
@@ -497,6 +508,9 @@ impl Request {
         let needs = |option, other| Err(RequestReport::Needs { option, other });
         if self.addresses.is_empty() {
             return needs("A virtual IP", "an address");
+        }
+        if !self.removed_nodes.is_empty() && self.nodes.is_empty() {
+            return needs("--remove-node", "--nodes, with the nodes that stay");
         }
         if self.prefer_delay.is_some() && self.prefer.is_none() {
             return needs("--prefer-delay", "--prefer");
