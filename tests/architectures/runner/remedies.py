@@ -12,10 +12,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from .cluster import Cluster, discard
-from .description import Architecture
+from .description import CLUSTERS, Architecture
 from .transitions import Scheduler, settle
 
-CLUSTERS = Path(__file__).parent.parent / "clusters"
 WALK_LENGTH = 3
 # An answer that never knew a remedy would otherwise pass.
 REPAIRED_SHARE_MIN = 0.85

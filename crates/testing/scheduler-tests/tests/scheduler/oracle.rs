@@ -71,35 +71,37 @@ fn the_oracle_holds_on_random_configurations() {
     }
 }
 
-#[test]
-fn the_suggestions_of_why_start_the_stopped_services_of_the_architectures() {
+/// Runs a module of `tests/architectures`, whose first argument is our scheduler. Its README describes the longer runs.
+fn assert_passes(module: &str, arguments: &[&str]) {
     if !test_support::has_tools(&["python3"]) {
         return;
     }
 
     let status = Command::new("python3")
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/architectures"))
-        .args(["-B", "-m", "runner.remedies"])
-        .args([env!("CARGO_BIN_EXE_scheduler-simulate"), env!("CARGO_BIN_EXE_scheduler-why")])
+        .args(["-B", "-m", module, env!("CARGO_BIN_EXE_scheduler-simulate")])
+        .args(arguments)
         .status()
         .expect("Python is installed");
     assert!(status.success());
 }
 
-/// `tests/architectures/README.md` describes the longer runs.
+#[test]
+fn the_suggestions_of_why_start_the_stopped_services_of_the_architectures() {
+    assert_passes("runner.remedies", &[env!("CARGO_BIN_EXE_scheduler-why")]);
+}
+
+#[test]
+fn a_scheduler_that_ignores_a_part_of_its_input_fails_on_the_architectures() {
+    assert_passes("runner.mutants", &[]);
+}
+
 #[test]
 fn no_reference_architecture_fails_over_worse_than_with_pacemaker() {
     let Program(reference) = Program::pacemaker_3();
-    if !test_support::has_upstream(&[&reference.to_string_lossy()]) {
-        return;
+    let reference = reference.to_string_lossy();
+    if test_support::has_upstream(&[&reference]) {
+        let events = r"^(lose n1|standby n1|ban \S+ n1|revoke \S+|set n1 pingd 0)$";
+        assert_passes("runner", &[&reference, "--events", events]);
     }
-
-    let status = Command::new("python3")
-        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/architectures"))
-        .args(["-B", "-m", "runner", env!("CARGO_BIN_EXE_scheduler-simulate")])
-        .arg(reference)
-        .args(["--events", r"^(lose n1|standby n1|ban \S+ n1|revoke \S+)$"])
-        .status()
-        .expect("Python is installed");
-    assert!(status.success());
 }

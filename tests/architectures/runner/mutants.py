@@ -1,0 +1,149 @@
+"""Tests the judge: a scheduler that ignores a part of its input must fail the comparison with the intact one."""
+
+import argparse
+import contextlib
+import io
+import re
+import sys
+import tempfile
+import unittest
+from collections import Counter
+from dataclasses import replace
+from pathlib import Path
+from typing import ClassVar
+
+from .cluster import Cluster
+from .description import CLUSTERS, Architecture
+from .explorer import Explorer
+from .tally import Tally
+from .transitions import Graph, Scheduler
+from .verdicts import Verdict
+
+
+class Mutant(Scheduler):
+    """A scheduler whose input is edited first."""
+
+    def __init__(self, intact: Scheduler, pattern: str, replacement: str) -> None:
+        super().__init__(intact.command, intact.work)
+        self.intact = intact
+        self.pattern = pattern
+        self.replacement = replacement
+
+    def plan(self, cib: str) -> Graph:
+        return self.intact.plan(re.sub(self.pattern, self.replacement, cib))
+
+
+class Impatient(Scheduler):
+    """A scheduler that fences, but lets no action wait for the result."""
+
+    def __init__(self, intact: Scheduler) -> None:
+        super().__init__(intact.command, intact.work)
+        self.intact = intact
+
+    def plan(self, cib: str) -> Graph:
+        graph = self.intact.plan(cib)
+        fencings = {key for key, action in graph.items() if action.task == "stonith"}
+        return {key: replace(action, inputs=action.inputs - fencings) for key, action in graph.items()}
+
+
+def compared(ours: Scheduler, reference: Scheduler, name: str, event: str) -> Tally:
+    """The verdicts on one event that follows a start under the reference."""
+    explorer = Explorer(ours, reference)
+    with contextlib.redirect_stdout(io.StringIO()):
+        started = explorer.judge(Cluster(Architecture(CLUSTERS / f"{name}.arch")), ["start"])
+        assert started, f"{name} does not start"
+
+        # A mutant must fail for the event, and not only for the first start.
+        explorer.tally = Tally()
+        explorer.judge(started.cluster, [event])
+    return explorer.tally
+
+
+class MutantTest(unittest.TestCase):
+    intact: ClassVar[Scheduler]
+
+    def assert_fails(self, pattern: str, cases: list[tuple[str, str]], replacement: str = "") -> None:
+        self.assert_caught(Mutant(self.intact, pattern, replacement), cases)
+
+    def assert_caught(self, mutant: Scheduler, cases: list[tuple[str, str]]) -> None:
+        for name, event in cases:
+            with self.subTest(architecture=name, event=event):
+                self.assertEqual(list(compared(self.intact, self.intact, name, event).failures()), [])
+
+                tally = compared(mutant, self.intact, name, event)
+                self.assertEqual((tally.ordinary + tally.irregular).total(), 1)
+                self.assertNotEqual(list(tally.failures()), [], str(tally))
+
+    def test_bans(self) -> None:
+        cases = [("volume-one-way", "ban vg n1"), ("job-address-first", "ban vip n1"), ("drbd-web", "ban drbd-clone n1")]
+        self.assert_fails('<rsc_location [^>]*score="-INFINITY" node=.*', cases)
+
+    def test_moves(self) -> None:
+        cases = [("volume-one-way", "move vg n2"), ("job-archive-first", "move vip n2")]
+        self.assert_fails('<rsc_location [^>]*score="INFINITY" node=.*', cases)
+
+    def test_standby(self) -> None:
+        cases = [(name, "standby n1") for name in ("address-ping", "guide-virtual-ip", "gfs2-shared", "drbd-web")]
+        self.assert_fails('<nvpair [^>]*name="standby".*', cases)
+
+    def test_connectivity(self) -> None:
+        names = ("address-ping", "backup-share-first", "job-address-first", "job-archive-first")
+        self.assert_fails('<rsc_location .*attribute="pingd".*', [(name, "set n1 pingd 0") for name in names])
+
+    def test_orderings(self) -> None:
+        cases = [(name, "standby n1") for name in ("drbd-web", "gfs2-shared", "volume-one-way")]
+        self.assert_fails("<rsc_order .*", cases)
+
+    def test_orderings_of_starts(self) -> None:
+        self.assert_fails('<rsc_order .*first-action="start".*', [("volume-one-way", "standby n1")])
+
+    def test_orderings_of_stops_in_irregular_cases(self) -> None:
+        cases = [("volume-one-way", "standby n1 + stop fails mount n1")]
+        self.assert_fails('<rsc_order .*first-action="stop".*', cases)
+
+    def test_colocations(self) -> None:
+        self.assert_fails("<rsc_colocation .*", [("job-address-first", "ban vip n1"), ("drbd-web", "ban fs n1")])
+
+    def test_fencing(self) -> None:
+        options = '<cluster_property_set id="off" score="1"><nvpair id="off-0" name="stonith-enabled" value="false"/>'
+        cases = [("lvm-web", "lose n1"), ("drbd-web", "lose n1"), ("drbd-web", "lose n2")]
+        self.assert_fails("<crm_config>", cases, f"<crm_config>{options}</cluster_property_set>")
+
+    def test_waiting_for_fencing(self) -> None:
+        self.assert_caught(Impatient(self.intact), [("drbd-web", "lose n1"), ("backup-share-first", "lose n1")])
+
+    def test_failed_stop_in_irregular_cases(self) -> None:
+        cases = [("volume-one-way", "standby n1 + stop fails vg n1")]
+        self.assert_fails(r'transition-magic="0:1;(.*)rc-code="1"', cases, r'transition-magic="0:0;\1rc-code="0"')
+
+
+class LimitTest(unittest.TestCase):
+    def test_one_deviation_fails_only_an_ordinary_case(self) -> None:
+        for verdict in (Verdict.HARMFUL, Verdict.MISPLACED, Verdict.MINOR):
+            counts = Counter({Verdict.EQUAL: 999, verdict: 1})
+            self.assertTrue(list(Tally(ordinary=counts).failures()), verdict)
+            self.assertFalse(list(Tally(irregular=counts).failures()), verdict)
+
+    def test_irregular_cases_are_bounded(self) -> None:
+        for verdict, count in ((Verdict.UNSAFE, 1), (Verdict.HARMFUL, 11), (Verdict.MISPLACED, 41)):
+            counts = Counter({Verdict.EQUAL: 1000 - count, verdict: count})
+            self.assertTrue(list(Tally(irregular=counts).failures()), verdict)
+
+    def test_a_run_without_comparisons_fails(self) -> None:
+        self.assertTrue(list(Tally().failures()))
+        self.assertTrue(list(Tally(ordinary=Counter({Verdict.SKIPPED: 1})).failures()))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("simulate", help="the crm_simulate program from which the mutants are made")
+    arguments = parser.parse_args()
+
+    with tempfile.TemporaryDirectory() as directory:
+        MutantTest.intact = Scheduler(arguments.simulate, Path(directory))
+        result = unittest.main(argv=sys.argv[:1], exit=False).result
+    return 0 if result.testsRun and result.wasSuccessful() else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
