@@ -1,6 +1,6 @@
 """The documented differences that permit another final placement than that of the reference.
 
-Each predicate explains the whole difference of a case, or nothing. None is asked about a case that is harmful or unsafe.
+Each predicate explains the whole difference of a case, or nothing. None is asked about a harmful or unsafe case.
 Where it can, a predicate has the reference confirm its explanation on a changed input.
 """
 
@@ -135,7 +135,8 @@ def is_ban_of_immobile_dependent(case: Comparison) -> bool:
     cluster = case.ours.cluster.copy()
     architecture = cluster.architecture
     running = {resource for resource, _, _ in services(cluster)}
-    dependents = {qualified(statement.words[0])[0] for statement in colocations(cluster)} & architecture.resources.keys()
+    named = {qualified(statement.words[0])[0] for statement in colocations(cluster)}
+    dependents = named & architecture.resources.keys()
     stopped = {name for top in dependents for name in architecture.primitives(top) if name not in running}
     immobile = {top for top in dependents if cluster.is_unmanaged(top) or stopped >= set(architecture.primitives(top))}
 

@@ -75,7 +75,11 @@ class MutantTest(unittest.TestCase):
                 self.assertNotEqual(list(tally.failures()), [], str(tally))
 
     def test_bans(self) -> None:
-        cases = [("volume-one-way", "ban vg n1"), ("job-address-first", "ban vip n1"), ("drbd-web", "ban drbd-clone n1")]
+        cases = [
+            ("volume-one-way", "ban vg n1"),
+            ("job-address-first", "ban vip n1"),
+            ("drbd-web", "ban drbd-clone n1"),
+        ]
         self.assert_fails('<rsc_location [^>]*score="-INFINITY" node=.*', cases)
 
     def test_moves(self) -> None:

@@ -1,4 +1,4 @@
-"""Applies the suggestions of `relevo why` to each stopped service, which must then run unless the answer knows no remedy."""
+"""Applies the suggestions of `relevo why` to stopped services, which must then run unless it knows no remedy."""
 
 import argparse
 import random

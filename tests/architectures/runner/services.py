@@ -68,9 +68,11 @@ def is_banned(cluster: Cluster, service: Service) -> bool:
 def is_wanted(cluster: Cluster, service: Service) -> bool:
     """Whether the administrator allows a role on its node."""
     resource, role, node = service
-    limits = {cluster.overrides.get((name, "target-role")) for name in (resource, cluster.architecture.top(resource).name)}
+    top = cluster.architecture.top(resource).name
+    limits = {cluster.overrides.get((name, "target-role")) for name in (resource, top)}
     is_disabled = "Stopped" in limits or (role == "Promoted" and "Unpromoted" in limits)
-    return not (is_disabled or cluster.is_leaving(node) or is_banned(cluster, service) or is_forfeited(cluster, service))
+    is_excluded = cluster.is_leaving(node) or is_banned(cluster, service)
+    return not (is_disabled or is_excluded or is_forfeited(cluster, service))
 
 
 def wanted_offers(cluster: Cluster) -> set[Service]:
