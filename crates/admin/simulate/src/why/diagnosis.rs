@@ -21,8 +21,8 @@ pub(super) struct Diagnosis {
 pub(super) fn diagnose(schedule: &Schedule, settings: &Settings, answers: &[Answer]) -> Vec<Diagnosis> {
     let config = &schedule.state.config;
     let tracer = Tracer::new(schedule);
-    let mut repairs = Repairs::new(schedule, settings);
     let untied = ties::untied(config, &schedule.constraints);
+    let mut repairs = Repairs::new(schedule, settings, &untied);
 
     let mut all = Vec::new();
     for answer in answers {

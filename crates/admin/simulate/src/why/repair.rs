@@ -8,6 +8,7 @@ use status::Remedy;
 
 use super::trace::{Origin, Tracer};
 use super::{ReasonKind, rehearsal, target_node};
+use crate::ties::Untied;
 
 /// The most simulated commands for one question, whatever the number of resources that it covers.
 const COMMANDS_MAX: usize = 400;
@@ -34,16 +35,17 @@ struct Untried;
 pub struct Repairs<'a> {
     schedule: &'a Schedule,
     settings: &'a Settings,
+    untied: &'a [Untied],
     results: Vec<(Vec<Remedy>, Rc<Schedule>)>,
     commands_left: usize,
 }
 
 impl<'a> Repairs<'a> {
-    pub fn new(schedule: &'a Schedule, settings: &'a Settings) -> Repairs<'a> {
+    pub fn new(schedule: &'a Schedule, settings: &'a Settings, untied: &'a [Untied]) -> Repairs<'a> {
         let config = &schedule.state.config;
         let size = config.resources.len() * config.nodes.len();
         let commands_left = COMMANDS_MAX.min(WORK_MAX / size.max(1));
-        Repairs { schedule, settings, results: Vec::new(), commands_left }
+        Repairs { schedule, settings, untied, results: Vec::new(), commands_left }
     }
 
     /// How the primitive with this ID and these origins can be made to run.
@@ -70,17 +72,36 @@ impl<'a> Repairs<'a> {
 
             commands.extend(further);
             if self.is_enough(id, &commands)? {
-                let mut alternatives = self.alternatives(id, &commands)?;
-                let first = alternatives[0].clone();
-                alternatives.retain(|series| !series.iter().any(|command| self.has_unknown_result(command)));
-                return Ok(if alternatives.is_empty() {
-                    Repair::Uncertain(first)
-                } else {
-                    Repair::Enough(alternatives)
-                });
+                return self.verdict(id, &commands);
             }
             remaining = origins_in(&*self.after(&commands)?, id);
         }
+    }
+
+    /// The answer for commands that are enough in the simulation.
+    fn verdict(&mut self, id: &str, commands: &[Remedy]) -> Result<Repair, Untried> {
+        let alternatives = self.alternatives(id, commands)?;
+        let mut certain = Vec::new();
+        for series in &alternatives {
+            let has_unknown_result = series.iter().any(|command| self.has_unknown_result(command));
+            if !has_unknown_result && !self.promotes_untied_primary(series)? {
+                certain.push(series.clone());
+            }
+        }
+
+        Ok(if certain.is_empty() {
+            Repair::Uncertain(alternatives[0].clone())
+        } else {
+            Repair::Enough(certain)
+        })
+    }
+
+    /// The agents choose the node of a new promotion, so the simulation cannot know whether it meets the other primary.
+    fn promotes_untied_primary(&mut self, commands: &[Remedy]) -> Result<bool, Untried> {
+        let after = self.after(commands)?;
+        let mut roles = self.untied.iter().flat_map(|pair| &pair.tie).filter(|side| side.is_promoted);
+        Ok(roles
+            .any(|side| !is_promoted(self.schedule, &side.resource) && is_promoted(&after, &side.resource)))
     }
 
     /// After the cleanup of a blocked resource, a probe can find it in any state. The simulation takes it to be stopped.
@@ -223,6 +244,12 @@ fn placed_count(schedule: &Schedule, id: &str) -> usize {
 
 fn runs(schedule: &Schedule, id: &str) -> bool {
     placed_count(schedule, id) > 0
+}
+
+fn is_promoted(schedule: &Schedule, id: &str) -> bool {
+    let state = &schedule.state;
+    let collective = state.config.resource_with_id(id);
+    collective.is_some_and(|collective| state.role(state.config.service(collective)) == Role::Promoted)
 }
 
 fn origins_in(schedule: &Schedule, id: &str) -> Vec<Origin> {
