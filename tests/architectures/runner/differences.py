@@ -146,6 +146,8 @@ def is_ban_of_immobile_dependent(case: Comparison) -> bool:
     for place in cluster.failed_places():
         if place.resource in stopped:
             cluster.erase_history(place)
+        elif architecture.top(place.resource).name in immobile:
+            cluster.clear_failures(place)
     if cluster.xml() == case.ours.cluster.xml():
         return False
 
