@@ -141,13 +141,23 @@ fn is_stuck(state: &ClusterState, step: Step) -> bool {
     !step.phase.raises_role() && state.is_stuck_in(step.resource, role)
 }
 
+/// Whether the administrator has taken a primitive out of the cluster's control. A failure that blocks it does not count.
+fn is_released(state: &ClusterState, primitive: ResourceIdx) -> bool {
+    let own = state.resource_state(primitive);
+    !own.managed && own.blocked.is_none()
+}
+
 /// Whether a dependent has to wait for a stop or demotion that cannot happen, because its resource is unmanaged or blocked.
 fn awaits_stuck_step(state: &ClusterState, outline: &Outline, need: &Need<'_>) -> bool {
     let Need { dependent, prerequisite: first, .. } = *need;
     let instances = state.config.instances(first.resource);
     let is_whole = instances.is_empty() || !state.is_controlled(first.resource);
     if is_whole && first.phase == Phase::Stop {
-        return is_stuck(state, first);
+        // As with Pacemaker, a takeover goes ahead if the administrator controls the resource that should make way for it.
+        let is_takeover = dependent.phase.raises_role() && need.bond == Bond::Lasting;
+        let mut parts = state.config.primitives(first.resource);
+        return parts
+            .any(|part| is_stuck(state, first.phase.of(part)) && !(is_takeover && is_released(state, part)));
     }
 
     // One instance must not keep a dependent running on all other nodes.
@@ -277,7 +287,8 @@ fn add_promotion_limit(
     }
 }
 
-/// Neither side of a mandatory anti-colocation takes its role on a node where the other cannot give up its own.
+/// Neither side of a mandatory anti-colocation takes its role on a node where the other cannot give up its own. As with
+/// Pacemaker, an unmanaged dependent does not prevent the failover of its primary.
 fn add_separation(
     state: &ClusterState,
     outline: &Outline,
@@ -291,7 +302,8 @@ fn add_separation(
                 continue;
             };
             let is_there = |part: &ResourceIdx| state.resource_state(*part).active_on.contains(&goal.node);
-            for part in state.config.primitives(occupant.resource).filter(is_there) {
+            let counts = |part: &ResourceIdx| occupant == prerequisite || !is_released(state, *part);
+            for part in state.config.primitives(occupant.resource).filter(is_there).filter(counts) {
                 let departure = occupant.phase.inverse().of(part);
                 rules.all(&[departure], arrival, Obstacle::Awaits(departure));
             }

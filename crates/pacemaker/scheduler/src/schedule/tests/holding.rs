@@ -225,3 +225,29 @@ fn an_unmanaged_primary_holds_a_stop_except_for_a_recovery_or_shutdown() {
     let leaving = Example { attributes: "shutdown=900".into(), ..example("start=0@1") };
     assert!(has(&leaving.schedule(), "vg_stop_0 n1"));
 }
+
+/// A test database on the standby, which has to make way for the address.
+fn with_rival(meta: &str, results: &str) -> Example {
+    let example = Example::default().running("ip", "").ban("ip", "n1");
+    example.primitive("test", meta).recorded("test", 2, results).ban("test", "n1")
+}
+
+#[test]
+fn an_unmanaged_dependent_that_avoids_a_primary_does_not_prevent_its_failover() {
+    for (meta, results, starts) in
+        [("is-managed=false", "start=0@1", true), ("", "start=0@1 stop=1@2", false)]
+    {
+        let example = with_rival(meta, results).colocate_with("test", "ip", "score='-INFINITY'");
+        assert_eq!(has(&example.schedule(), "ip_start_0 n2"), starts, "{results}");
+    }
+}
+
+/// Pacemaker decides in the same way.
+#[test]
+fn a_start_waits_for_the_stop_of_an_unmanaged_resource_only_if_the_ordering_is_asymmetrical() {
+    for is_symmetrical in [true, false] {
+        let settings = format!("first-action='stop' then-action='start' symmetrical='{is_symmetrical}'");
+        let example = with_rival("is-managed=false", "start=0@1").order_with("test", "ip", &settings);
+        assert_eq!(has(&example.schedule(), "ip_start_0 n2"), is_symmetrical);
+    }
+}
