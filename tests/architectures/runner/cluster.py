@@ -416,7 +416,9 @@ class Cluster:
                 is_coordinator = self.nodes_that_are("online")[:1] == [node]
                 if action.task == "stonith" and not action.is_pseudo:
                     self.interruptions[f"fence {node}"] += 1
-                self.power_off(node)
+                # No device controls a guest, so only the fencing of its host ends one that is out of reach.
+                if self.host(node) == node or self.nodes[self.host(node)] != "lost":
+                    self.power_off(node)
                 self.set_membership(
                     node,
                     "down" if node in self.architecture.nodes else "disconnected" if action.is_pseudo else "fenced",

@@ -116,13 +116,15 @@ def is_held_by_ordering(case: Comparison) -> bool:
 
 
 def is_failure_of_needless_action(case: Comparison) -> bool:
-    """The reference repeats an action on a healthy resource, and that fails. Otherwise it would end as we do."""
+    """An action fails that only the reference performs. Without that failure, the case is equal or documented."""
     performed = {(action.task, action.place) for action in case.ours.changes}
     spared = case.start.copy()
     spared.faults = {key: fault for key, fault in spared.faults.items() if key in performed}
     if spared.faults == case.start.faults:
         return False
-    return services(settle(case.reference_scheduler, spared).cluster) == services(case.ours.cluster)
+
+    other = Comparison(spared, case.ours, settle(case.reference_scheduler, spared), case.reference_scheduler)
+    return not (other.only_ours or other.only_reference) or documented_difference(other) is not None
 
 
 def is_timing(case: Comparison) -> bool:
