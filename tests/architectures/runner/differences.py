@@ -129,7 +129,13 @@ def is_failure_of_needless_action(case: Comparison) -> bool:
 
 def is_timing(case: Comparison) -> bool:
     """The reference plans the same changes from each of our states. Only the points of the aborts differ."""
-    return all(changes(plan) == changes(case.reference_scheduler.plan(cib)) for cib, plan in case.ours.plans.items())
+    # The reference also repeats the promotion of an instance that keeps its role, which changes nothing.
+    touched = {action.place for action in case.ours.changes}
+    promoted = {place for place, role in case.start.roles.items() if role == "Promoted"}
+    repeated = {f"promote {resource}@{node}" for resource, node in promoted - touched}
+
+    plan_of_reference = case.reference_scheduler.plan
+    return all(changes(plan) == changes(plan_of_reference(cib)) - repeated for cib, plan in case.ours.plans.items())
 
 
 def is_ban_of_immobile_dependent(case: Comparison) -> bool:
