@@ -228,7 +228,7 @@ fn an_unmanaged_primary_holds_a_stop_except_for_a_recovery_or_shutdown() {
 
 /// A test database on the standby, which has to make way for the address.
 fn with_rival(meta: &str, results: &str) -> Example {
-    let example = Example::default().running("ip", "").ban("ip", "n1");
+    let example = Example::default().primitive("ip", "").started("ip", 1, 0).ban("ip", "n1");
     example.primitive("test", meta).recorded("test", 2, results).ban("test", "n1")
 }
 
