@@ -90,12 +90,17 @@ impl Anchor {
         if !colocation.has_possible_roles(&state.config) {
             return None;
         }
-        let providers = board.placement.providers(
+        let mut providers = board.placement.providers(
             state,
             colocation.primary,
             colocation.primary_role,
             colocation.score == Score::INFINITY,
         );
+        // Such a colocation forbids the promotion beside the primary, so further copies of it could leave none promoted.
+        if colocation.dependent_role == Some(Role::Unpromoted) {
+            providers.dedup_by_key(|(member, _)| *member);
+        }
+
         Some(Anchor {
             nodes: widened(state, colocation, providers.into_iter().map(|(_, site)| site)),
             score: colocation.score,

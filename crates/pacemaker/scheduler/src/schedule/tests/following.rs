@@ -253,6 +253,15 @@ fn a_dependent_stays_beside_either_copy_of_an_unmanaged_primary() {
 }
 
 #[test]
+fn the_copies_of_an_unmanaged_primary_of_the_unpromoted_role_leave_a_node_for_the_promotion() {
+    let example = Example::default().running("ip", "is-managed=false").started("ip", 2, 0);
+    let example = example.promotable("db").started("db", 1, 0).started("db", 2, 0);
+    let schedule =
+        example.colocate_with("db-clone", "ip", "score='INFINITY' rsc-role='Unpromoted'").schedule();
+    assert_eq!(calls(&schedule), ["promote db n2"]);
+}
+
+#[test]
 fn a_stack_outlasts_the_address_that_closes_its_loop_of_colocations() {
     for meta in ["", "is-managed=false"] {
         let stack = Example::default()

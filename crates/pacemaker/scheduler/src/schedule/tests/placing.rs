@@ -17,7 +17,7 @@ impl Example {
     }
 
     /// Adds a clone with the same promotion score on both nodes.
-    fn promotable(self, id: &str) -> Example {
+    pub(super) fn promotable(self, id: &str) -> Example {
         let clone = format!("{id}-clone");
         self.cloned(id, "promotable=true").locate(&clone, "n1", "role='Promoted' score='10'").locate(
             &clone,
