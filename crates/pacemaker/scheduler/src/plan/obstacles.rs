@@ -167,8 +167,9 @@ fn awaits_stuck_step(state: &ClusterState, outline: &Outline, need: &Need<'_>) -
         is_stuck(state, first.phase.of(part)) && (is_whole || is_beside)
     });
     // Pacemaker waits for neither an instance nor a demotion. An address beside an unmanaged database therefore still recovers in
-    // place, and does not delay the shutdown of its node until that is fenced.
+    // place, stops without quorum, and does not delay the shutdown of its node until that is fenced.
     let gives_way = is_restart(state, outline, dependent)
+        || state.quorum_restriction(dependent.resource).is_some()
         || nodes.iter().any(|node| state.node_state(*node).shutting_down);
     is_held && !dependent.phase.raises_role() && !gives_way
 }
