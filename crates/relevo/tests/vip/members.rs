@@ -196,8 +196,9 @@ fn a_removed_host_that_reaches_no_node_gives_the_address_back_after_a_failover()
 
     c.ok("nodo1", "pcs resource disable vip --wait");
     await_holders(&c, &["nodo2"]);
-    // Both hosts must notice the conflict first, and each looks every 10 s.
-    c.ok("nodo1", "pcs resource enable vip --wait && sleep 10");
+    c.ok("nodo1", "pcs resource enable vip --wait");
+    // A healthy node yields 39 s after it has noticed the conflict.
+    std::thread::sleep(std::time::Duration::from_secs(39));
     await_holders(&c, &["nodo1"]);
 }
 

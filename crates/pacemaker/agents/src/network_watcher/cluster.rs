@@ -47,6 +47,8 @@ pub(super) struct Service {
     pub may_be_unmanaged: bool,
     /// As [`Peer::required`].
     pub required: Level,
+    /// One of its checks fails on this node.
+    pub fails_check: bool,
     pub peers: Vec<Peer>,
     pub has_offline_node: bool,
     /// Another node of this partition holds it, even one in standby or maintenance.
@@ -130,6 +132,7 @@ fn services(cib: &Document, own_node: &str) -> Vec<Service> {
             is_elsewhere: others.iter().any(is_holder),
             may_be_unmanaged: vip.parts(Part::Address).any(|address| may_be_unmanaged(cib, address)),
             required: required_level(&vip, &results),
+            fails_check: results.iter().any(|result| result.level == Some(Level::Failed)),
             peers: allowed.map(|node| Peer::read(cib, &vip, node, &results)).collect(),
             has_offline_node,
             is_held_by_member: members.iter().any(is_holder),

@@ -95,7 +95,7 @@ impl Watcher {
         if is_impaired
             || self.gains.has_failures()
             || self.holdings.has_unconfirmed()
-            || self.lone_start.is_waiting()
+            || self.lone_start.is_undecided()
         {
             return Some(CLOSE_WATCH);
         }

@@ -21,9 +21,11 @@ use crate::ipaddr2::served_elsewhere;
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// An address is free if so many probes in a row get no answer.
 const ATTEMPTS: u32 = 3;
-/// How long two hosts have the address before this one yields. The other one must have noticed, because only then does it
-/// announce the address again afterwards.
-const CONTEST_TIME: Duration = holdings::PROBE_INTERVAL.saturating_add(Duration::from_secs(3));
+/// How long two hosts have the address before a node with a failed check yields. The other one must have noticed, because only
+/// then does it announce the address again afterwards.
+const SHORT_CONTEST: Duration = holdings::PROBE_INTERVAL.saturating_add(Duration::from_secs(3));
+/// The same for a healthy node. A failing rival may notice the conflict one probe later, and its release is seen after another.
+const LONG_CONTEST: Duration = SHORT_CONTEST.saturating_mul(3);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Finding {
@@ -42,12 +44,13 @@ enum Finding {
 
 impl Finding {
     /// The next finding while this node has the address. `rival` is the hardware address of another holder.
-    fn when_held(&self, rival: Option<&str>, now: Instant) -> Finding {
+    fn when_held(&self, rival: Option<&str>, fails_check: bool, now: Instant) -> Finding {
+        let patience = if fails_check { SHORT_CONTEST } else { LONG_CONTEST };
         match (self, rival) {
             (Finding::Served(_) | Finding::Free, _) => Finding::Free,
             (_, None) => Finding::Vacated,
             (Finding::Vacated, Some(_)) => Finding::Contested { since: now },
-            (Finding::Contested { since }, Some(_)) if now - *since < CONTEST_TIME => self.clone(),
+            (Finding::Contested { since }, Some(_)) if now - *since < patience => self.clone(),
             (Finding::Contested { .. } | Finding::Yielded(_), Some(mac)) => Finding::Yielded(mac.into()),
         }
     }
@@ -108,8 +111,11 @@ impl LoneStart {
                     // Its other addresses are still being released.
                     (Some(Finding::Yielded(_)), _) if is_holder && !holdings.is_assigned(ip) => {}
                     (last, _) if is_holder => {
-                        let next =
-                            last.unwrap_or(&Finding::Free).when_held(holdings.rival(ip), Instant::now());
+                        let next = last.unwrap_or(&Finding::Free).when_held(
+                            holdings.rival(ip),
+                            service.fails_check,
+                            Instant::now(),
+                        );
                         self.findings.insert(ip, next);
                     }
                     (Some(last), _) if last.other_holder().is_none() => {}
@@ -149,7 +155,13 @@ impl LoneStart {
         self.probe_at = Some(Instant::now() + PROBE_INTERVAL);
     }
 
-    pub fn is_waiting(&self) -> bool {
+    /// Whether a decision depends on the state of the cluster.
+    pub fn is_undecided(&self) -> bool {
+        self.is_waiting()
+            || self.findings.values().any(|finding| matches!(finding, Finding::Contested { .. }))
+    }
+
+    fn is_waiting(&self) -> bool {
         self.findings.values().any(|finding| finding.other_holder().is_some())
     }
 
@@ -169,24 +181,33 @@ mod tests {
     const MAC: &str = "02:00:00:00:00:01";
 
     /// The finding after another host has had the address too for this many seconds.
-    fn after_contest(first: &Finding, seconds: u64) -> Finding {
+    fn after_contest(first: &Finding, fails_check: bool, seconds: u64) -> Finding {
         let start = Instant::now();
-        first.when_held(Some(MAC), start).when_held(Some(MAC), start + Duration::from_secs(seconds))
+        let contested = first.when_held(Some(MAC), fails_check, start);
+        contested.when_held(Some(MAC), fails_check, start + Duration::from_secs(seconds))
     }
 
     #[test]
     fn only_a_node_that_has_replaced_an_unknown_holder_yields() {
         let vacated = Finding::Served(MAC.into()).when_unanswered();
 
-        assert_eq!(after_contest(&vacated, 10).other_holder(), None);
-        assert_eq!(after_contest(&vacated, 15).other_holder(), Some(MAC));
-        assert_eq!(after_contest(&Finding::Free, 3_600).other_holder(), None);
+        assert_eq!(after_contest(&vacated, false, 10).other_holder(), None);
+        assert_eq!(after_contest(&vacated, false, 40).other_holder(), Some(MAC));
+        assert_eq!(after_contest(&Finding::Free, true, 3_600).other_holder(), None);
+    }
+
+    #[test]
+    fn a_failing_node_yields_two_probes_before_a_healthy_one() {
+        let vacated = Finding::Served(MAC.into()).when_unanswered();
+
+        assert_eq!(after_contest(&vacated, true, 14).other_holder(), Some(MAC));
+        assert_eq!(after_contest(&vacated, false, 14 + 2 * 11).other_holder(), None);
     }
 
     #[test]
     fn a_node_does_not_yield_again_to_a_host_that_does_not_serve() {
         let retaken = Finding::Yielded(MAC.into()).when_unanswered();
 
-        assert_eq!(after_contest(&retaken, 3_600).other_holder(), None);
+        assert_eq!(after_contest(&retaken, true, 3_600).other_holder(), None);
     }
 }
