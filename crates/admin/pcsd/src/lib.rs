@@ -1,9 +1,17 @@
 //! pcsd, the node daemon. It serves the `/remote/` calls, the API, the web UI and metrics over HTTPS on port 2224.
 //!
-//! `server` routes requests from `http` to the handlers in `remote`, `api`, `ui`, `web_ui` and `monitoring`, which share
-//! only `state`. `auth` has users and permissions, `node` this node's files and services, and `peers` the requests to other
-//! nodes. Changes to the cluster are operations of the crate `admin`, which `worker` runs in a separate process under the
-//! user's ACLs. The crate `web` renders the HTML.
+//! `server` routes requests from `http` to five groups of handlers, which share only `state`:
+//!
+//! | Module | Serves |
+//! |---|---|
+//! | `web_pages` | Relevo's own web UI, whose HTML the crate `web` renders |
+//! | `pcs_web_ui` | upstream's pcs-web-ui |
+//! | `node_calls` | pcs and the other nodes |
+//! | `api` | the pcs library over HTTPS |
+//! | `monitoring` | health checks and metrics |
+//!
+//! `auth` has users and permissions, `node` this node's files and services, and `peers` the requests to other nodes. Changes
+//! to the cluster are operations of the crate `admin`, which `worker` runs in a separate process under the user's ACLs.
 
 mod api;
 mod auth;
@@ -11,13 +19,13 @@ mod http;
 mod log;
 mod monitoring;
 mod node;
+mod node_calls;
+mod pcs_web_ui;
 mod peers;
-mod remote;
 pub mod server;
 pub mod settings;
 mod state;
-mod ui;
-mod web_ui;
+mod web_pages;
 mod worker;
 
 use std::ffi::OsString;
@@ -64,7 +72,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
                 return worker_main(&settings::Places::default().directory);
             }
             Ok(Argument::Option(Opt { long: admin::remote::ssh::OPTION, .. }, _)) => {
-                return remote::one_call::main();
+                return node_calls::one_call::main();
             }
             Ok(Argument::Option(..)) => {
                 sys::outln!(

@@ -18,15 +18,15 @@ use crate::http::connections::Peer;
 use crate::http::routes::Routes;
 use crate::log::Log;
 use crate::monitoring::health;
+use crate::pcs_web_ui::{assets, proxy};
 use crate::peers::clusters::OtherClusters;
 use crate::peers::convergence;
 use crate::peers::daemons::Watchdogs;
 use crate::settings::Settings;
 use crate::state::{App, AppState, Health};
-use crate::ui::jobs::Jobs;
-use crate::ui::live_state::Latest;
-use crate::ui::{cluster_list, live_state, pages};
-use crate::web_ui::{assets, proxy};
+use crate::web_pages::jobs::Jobs;
+use crate::web_pages::live_state::Latest;
+use crate::web_pages::{cluster_list, live_state, pages};
 
 /// Added to every response that does not already have the header.
 const SECURITY_HEADERS: [(HeaderName, &str); 5] = [
@@ -119,13 +119,13 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
 }
 
 pub(crate) fn all_routes(has_web_ui: bool) -> Routes {
-    let calls = crate::remote::handlers::routes()
+    let calls = crate::node_calls::handlers::routes()
         .merge(routes::routes())
         .merge(health::routes())
         // Without the web UI there are no sessions, but Cockpit needs none.
         .merge(cluster_list::routes())
         .merge(proxy::routes())
-        .merge(crate::web_ui::setup::routes());
+        .merge(crate::pcs_web_ui::setup::routes());
     if has_web_ui { calls.merge(pages::routes()).merge(assets::routes()) } else { calls }
 }
 

@@ -15,8 +15,8 @@ use crate::log::Log;
 use crate::monitoring::node_health::NodeHealth;
 use crate::peers::clusters::OtherClusters;
 use crate::peers::daemons::Watchdogs;
-use crate::ui::jobs::Jobs;
-use crate::ui::live_state::Latest;
+use crate::web_pages::jobs::Jobs;
+use crate::web_pages::live_state::Latest;
 
 /// The state that all requests share.
 pub struct AppState {

@@ -5,8 +5,8 @@ use web::actions::ACTIONS;
 use web::{Form, Panel};
 
 use crate::api::local_calls;
-use crate::remote::legacy;
-use crate::ui::requests;
+use crate::pcs_web_ui::legacy;
+use crate::web_pages::requests;
 
 /// The `/remote/` calls are the arms of `match name`, which cannot be enumerated at run time.
 fn remote_calls() -> Vec<&'static str> {

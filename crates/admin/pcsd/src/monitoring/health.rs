@@ -16,7 +16,7 @@ use crate::http::routes::Routes;
 use crate::monitoring::node_health::NodeHealth;
 use crate::monitoring::{metrics, token};
 use crate::state::App;
-use crate::ui::live_state;
+use crate::web_pages::live_state;
 use crate::worker::client;
 use crate::worker::protocol::Request;
 

@@ -8,7 +8,7 @@ use scheduler::{Role, Settings};
 use snapshot::Resource;
 use web::{ClusterState, Running};
 
-use crate::ui::live_state::Observed;
+use crate::web_pages::live_state::Observed;
 
 /// The ids of the resources that work on a node, and whether each is promoted.
 type Working = HashMap<String, bool>;

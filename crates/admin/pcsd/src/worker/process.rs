@@ -113,7 +113,7 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
         Request::ClusterState => Ok(status::cluster(&place)),
         Request::NodeStatus { with_operations } => Ok(json!(status::node(&paths, &place, with_operations))),
         Request::PacemakerNodeStatus => Ok(status::local_node(&place)),
-        Request::LogPage(page) => Ok(json!(crate::ui::details::render_log_page(&user, &page))),
+        Request::LogPage(page) => Ok(json!(crate::web_pages::details::render_log_page(&user, &page))),
         Request::Metrics => Ok(metrics::collect().into()),
     }
 }

@@ -19,7 +19,8 @@ use crate::http::connections::Peer;
 use crate::http::identity::{acting_for, body, caller, log_in};
 use crate::http::request::{binary_field, fields, login_form};
 use crate::http::routes::Routes;
-use crate::remote::{calls, legacy, run_pcs};
+use crate::node_calls::{calls, run_pcs};
+use crate::pcs_web_ui::legacy;
 use crate::state::{App, AppState};
 
 pub fn routes() -> Routes {

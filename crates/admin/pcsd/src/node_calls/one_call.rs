@@ -6,7 +6,7 @@ use crate::auth::access::SUPERUSER;
 use crate::auth::tokens::Tokens;
 use crate::auth::user::User;
 use crate::http::answer::Answer;
-use crate::remote::calls::{self, CallContext};
+use crate::node_calls::calls::{self, CallContext};
 use crate::settings::Places;
 
 /// Returns the exit status.

@@ -15,7 +15,7 @@ use crate::auth::user::User;
 use crate::node::{local, logs};
 use crate::peers::forward::{self, Reply};
 use crate::state::AppState;
-use crate::ui::live_state::{self, Observed};
+use crate::web_pages::live_state::{self, Observed};
 use crate::worker::client;
 use crate::worker::protocol::{self, LogPage};
 

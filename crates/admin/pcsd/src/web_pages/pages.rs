@@ -22,12 +22,12 @@ use crate::http::connections::Peer;
 use crate::http::identity::{SESSION_COOKIE, log_in, refuse, user_of, watcher};
 use crate::http::request::{cookie, is_cross_site, login_form};
 use crate::http::routes::Routes;
-use crate::remote::status;
+use crate::node_calls::status;
+use crate::pcs_web_ui::assets;
 use crate::state::{App, AppState};
-use crate::ui::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer, viewer_of};
-use crate::ui::live_state::{Latest, Observed};
-use crate::ui::{actions, details, form_data, permits};
-use crate::web_ui::assets;
+use crate::web_pages::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer, viewer_of};
+use crate::web_pages::live_state::{Latest, Observed};
+use crate::web_pages::{actions, details, form_data, permits};
 
 /// The heartbeat interval. A page that misses several heartbeats shows a warning.
 const HEARTBEAT: Duration = Duration::from_millis(250);

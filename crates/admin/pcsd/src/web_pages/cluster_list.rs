@@ -18,8 +18,8 @@ use crate::http::routes::Routes;
 use crate::peers::clusters::{self, ListError, add_known, forget};
 use crate::peers::convergence::Unstored;
 use crate::state::{App, AppState};
-use crate::ui::context::set_flash;
-use crate::ui::permits::on_one_line;
+use crate::web_pages::context::set_flash;
+use crate::web_pages::permits::on_one_line;
 use crate::worker::client;
 use crate::worker::client::{Call, End};
 

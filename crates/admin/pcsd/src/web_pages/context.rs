@@ -13,8 +13,8 @@ use crate::auth::{access, permissions};
 use crate::http::identity::SESSION_COOKIE;
 use crate::http::request::cookie;
 use crate::state::AppState;
-use crate::ui::live_state::{Latest, Observed};
-use crate::ui::{details, jobs, live_state};
+use crate::web_pages::live_state::{Latest, Observed};
+use crate::web_pages::{details, jobs, live_state};
 
 /// A state that was confirmed within this time is shown without reading the cluster again.
 pub const FRESH: Duration = Duration::from_millis(1_500);

@@ -5,8 +5,8 @@ use privileges::Privilege;
 use vip::Request;
 use web::{ClusterState, Form, Language, Panel, Rights};
 
-use crate::ui::actions::snapshot;
-use crate::ui::live_state::Observed;
+use crate::web_pages::actions::snapshot;
+use crate::web_pages::live_state::Observed;
 
 /// The virtual IP whose address is the form's resource.
 fn of_form<'a>(shown: &'a Observed, form: &Form) -> Option<VirtualIp<'a>> {

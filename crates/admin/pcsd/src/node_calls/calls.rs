@@ -23,9 +23,10 @@ use crate::node::local::{COROSYNC_CONF, Cluster, check_host, software};
 use crate::node::services::systemctl;
 use crate::node::sync::Schedule;
 use crate::node::{files, known_hosts, logs, programs, sync};
+use crate::node_calls::{add_ons, status};
+use crate::pcs_web_ui::legacy;
 use crate::peers::forward::Reply;
 use crate::peers::{convergence, forward, overview};
-use crate::remote::{add_ons, legacy, status};
 use crate::worker::client;
 use crate::worker::client::{Call, End};
 use crate::worker::operation::{ClusterOperation, Daemon, LocalOperation, Operation};
@@ -211,7 +212,7 @@ async fn maintenance(form: &HashMap<String, String>) -> Answer {
 
 /// The end of a log of this node. Logs are not filtered by ACLs.
 async fn log(form: &HashMap<String, String>, user: &User) -> Answer {
-    if !crate::ui::context::read("", user).await.is_whole_for(user) {
+    if !crate::web_pages::context::read("", user).await.is_whole_for(user) {
         return Answer::denied();
     }
     let text = |name: &str| form.get(name).cloned().unwrap_or_default();

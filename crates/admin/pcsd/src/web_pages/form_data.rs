@@ -12,8 +12,8 @@ use web::{Agent, ClusterState, Form, Panel, Parameter};
 
 use crate::auth::user::User;
 use crate::state::AppState;
-use crate::ui::actions::{PREVIEW_TIMEOUT, snapshot};
-use crate::ui::live_state::Observed;
+use crate::web_pages::actions::{PREVIEW_TIMEOUT, snapshot};
+use crate::web_pages::live_state::Observed;
 use crate::worker::client::{self, Call};
 use crate::worker::operation::Operation;
 

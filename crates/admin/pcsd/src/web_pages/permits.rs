@@ -13,7 +13,7 @@ use crate::auth::user::User;
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted};
 use crate::state::{App, AppState};
-use crate::ui::context::{set_flash, shown, viewer};
+use crate::web_pages::context::{set_flash, shown, viewer};
 
 /// A digest of the permissions, used to detect concurrent changes.
 fn mark(viewer: &Viewer) -> String {

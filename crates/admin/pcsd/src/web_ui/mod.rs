@@ -1,5 +1,0 @@
-//! Support for upstream's pcs-web-ui.
-
-pub mod assets;
-pub mod proxy;
-pub mod setup;
