@@ -10,7 +10,7 @@ use crate::web_pages::requests;
 
 /// The `/remote/` calls are the arms of `match name`, which cannot be enumerated at run time.
 fn remote_calls() -> Vec<&'static str> {
-    let sources = [include_str!("../remote/calls.rs"), include_str!("../remote/add_ons.rs")];
+    let sources = [include_str!("../node_calls/calls.rs"), include_str!("../node_calls/add_ons.rs")];
     let bodies = sources.into_iter().flat_map(|source| source.split("    Some(match name {\n").skip(1));
     let lines = bodies.flat_map(|body| body.lines().take_while(|line| *line != "    })"));
     let patterns = lines.filter_map(|line| Some(line.strip_prefix("        \"")?.split_once(" =>")?.0));
