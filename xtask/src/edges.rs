@@ -29,7 +29,9 @@ const LAYERS: &[&[&str]] = &[
     &["snapshot", "scheduler-tests"],
     &["admin-base"],
     &["admin"],
-    &["api", "web", "tools", "vip", "procedures"],
+    &["api", "tools", "vip", "procedures"],
+    &["operations"],
+    &["web"],
     &["pcsd"],
     &["pcs", "crm"],
     // Above the front ends, so that an edit of the controller does not rebuild them.

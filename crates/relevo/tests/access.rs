@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crate::common::{Cluster, PASSWORD, cluster};
-use privileges::{Entrance, Permission, Requirement, TABLE};
+use privileges::{Entrance, Permission, Privilege, Requirement, TABLE};
 
 /// Creates `alice`, who is in haclient, and `bob`, who is not, and gives root a password.
 const USERS: &str = "useradd alice -G haclient 2>/dev/null; useradd bob 2>/dev/null; \
@@ -49,9 +49,6 @@ fn unless_refused(entrance: Entrance<'_>) -> String {
             let options = format!("-b token=$token -H 'Content-Type: application/json' -d '{body}'");
             ("/api/v2/task/run".into(), options, "NOT_AUTHORIZED")
         }
-        Entrance::Action(name) => {
-            ("/manage/do".into(), format!("-b /run/jar -d do={name} -d step=go"), " 403$")
-        }
         Entrance::Route(path @ "/manage/can-add-cluster-or-nodes") => (path.into(), SCRIPT.into(), " 403$"),
         Entrance::Route(path) => (path.into(), format!("{SCRIPT} -d x=y"), " 403$"),
     };
@@ -82,6 +79,10 @@ fn a_reader_is_refused_at_every_entrance_that_needs_more() {
             let script: String = rule.entrances().map(unless_refused).collect();
             assert_eq!(c.ok("host", &format!("token={token}\n{script}")), "", "{:?}", rule.privilege);
         }
+    }
+    for action in web::actions::all().filter(|action| action.privilege != Privilege::View) {
+        let form = format!("-b /run/jar -d do={} -d step=go", action.name);
+        assert_eq!(c.ask("manage/do", &form).0, "403", "{}", action.name);
     }
     assert_eq!(c.ok("nodo1", state), before);
 

@@ -1,9 +1,9 @@
 //! Who may do what through pcsd.
 //!
 //! One operation can be reached in several ways: as a pcs command of a user other than root, a `/remote/` call, a call of the
-//! API, an action of the web UI, or a route of its own. [`TABLE`] lists them all under the [`Privilege`] that they use, and
-//! gives that privilege one [`Requirement`]. An [`Entrance`] that is not listed is not served. The worker that runs an operation
-//! checks the privilege again.
+//! API, or a route of its own. [`TABLE`] lists them all under the [`Privilege`] that they use, and gives that privilege one
+//! [`Requirement`]. An [`Entrance`] that is not listed is not served. An action of the web UI names its privilege in its own
+//! definition. The worker that runs an operation checks the privilege again.
 
 mod table;
 
@@ -64,8 +64,6 @@ pub enum Entrance<'a> {
     File(&'a str),
     /// The name of a call in version 2 of the API.
     Api(&'a str),
-    /// The name of an action of the web UI.
-    Action(&'a str),
     /// The path of an HTTP route, as the router has it.
     Route(&'a str),
 }
@@ -108,7 +106,6 @@ pub struct Rule {
     remote: &'static str,
     files: &'static str,
     api: &'static str,
-    actions: &'static str,
     routes: &'static str,
 }
 
@@ -119,7 +116,6 @@ impl Rule {
             .chain(self.remote.split_whitespace().map(Entrance::Remote))
             .chain(self.files.split_whitespace().map(Entrance::File))
             .chain(self.api.split_whitespace().map(Entrance::Api))
-            .chain(self.actions.split_whitespace().map(Entrance::Action))
             .chain(self.routes.split_whitespace().map(Entrance::Route))
     }
 }

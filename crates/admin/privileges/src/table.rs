@@ -62,7 +62,7 @@ impl Privilege {
 }
 
 const fn rule(privilege: Privilege) -> Rule {
-    Rule { privilege, commands: "", remote: "", files: "", api: "", actions: "", routes: "" }
+    Rule { privilege, commands: "", remote: "", files: "", api: "", routes: "" }
 }
 
 pub static TABLE: &[Rule] = &[
@@ -102,7 +102,6 @@ pub static TABLE: &[Rule] = &[
             resource_agent.list_agents_for_standard_and_provider resource_agent.list_ocf_providers
             resource_agent.list_standards status.full_cluster_status_plaintext status.resources_status
             stonith_agent.describe_agent stonith_agent.list_agents tag.get_config_dto",
-        actions: "down",
         routes: "/manage /manage/{view} /manage/do /manage/events /manage/live /manage/session /manage/state.json",
         ..rule(Privilege::View)
     },
@@ -126,26 +125,17 @@ pub static TABLE: &[Rule] = &[
             resource.create_as_clone resource.create_in_group resource.disable resource.disable_safe resource.enable
             resource.group_add resource.manage resource.move resource.move_autoclean resource.restart resource.stop
             resource.unmanage resource.unmove_unban resource.update_meta stonith.create",
-        actions: "after attribute avoid ban clear clone constraint-update create default delete demand device-create
-            device-delete device-update disable enable group level-add level-remove location-rule maintenance manage
-            meta move op-default order-set prefer promotable property restart rule-delete silence standby ticket
-            ticket-set together together-set unclone ungroup unmaintenance unmanage unsilence unstandby update
-            utilization disable-many enable-many manage-many unmanage-many member-down member-up move-keep op-add
-            op-delete op-update notify-chat notify-mail notify-remove notify-script notify-test notify-webhook
-            standby-anyway unstandby-anyway vip-move vip-remove",
         ..rule(Privilege::Configure)
     },
-    Rule { remote: "resource_cleanup resource_refresh", actions: "cleanup refresh", ..rule(Privilege::CleanUp) },
+    Rule { remote: "resource_cleanup resource_refresh", ..rule(Privilege::CleanUp) },
     Rule {
         api: "scsi.unfence_node scsi.unfence_node_mpath",
-        actions: "confirm device-test fence fence-test",
         ..rule(Privilege::Fence)
     },
     Rule {
         commands: "cluster disable, cluster enable, cluster start, cluster stop",
         remote: "cluster_disable cluster_enable cluster_start cluster_stop manage_services reload_corosync_conf",
         api: "cluster.reload_corosync_conf cluster.rename_node_corosync",
-        actions: "disable-all enable-all node-start node-stop start-all stop-all",
         ..rule(Privilege::ControlServices)
     },
     Rule {
@@ -155,13 +145,11 @@ pub static TABLE: &[Rule] = &[
         files: "pcmk_remote_authkey pcs_disaster_recovery_conf",
         api: "qdevice.qdevice_net_sign_certificate_request quorum.device_net_certificate_setup_local sbd.disable_sbd
             sbd.enable_sbd",
-        actions: "sbd-disable sbd-enable",
         ..rule(Privilege::SetUpAddOns)
     },
     Rule {
         commands: "cluster auth, cluster auth ..., host auth, host auth ..., host deauth, host deauth ...",
         api: "auth.auth_hosts",
-        actions: "auth",
         routes: "/manage/auth_gui_against_nodes",
         ..rule(Privilege::AuthenticateHosts)
     },
@@ -170,8 +158,6 @@ pub static TABLE: &[Rule] = &[
         api: "acl.add_permission acl.assign_role_to_group acl.assign_role_to_target acl.create_group acl.create_role
             acl.create_target acl.remove_group acl.remove_permission acl.remove_role acl.remove_target
             acl.unassign_role_from_group acl.unassign_role_from_target",
-        actions: "acl-disable acl-enable assign group-create group-remove permission-add permission-delete role-create
-            role-delete user-create user-remove",
         ..rule(Privilege::ChangeAcls)
     },
     Rule { remote: "get_permissions set_permissions", routes: "/manage/permit", ..rule(Privilege::ChangePermissions) },
@@ -182,7 +168,6 @@ pub static TABLE: &[Rule] = &[
             relevo_maintenance relevo_network set_corosync_conf",
         files: "corosync_conf",
         api: "cluster.add_nodes cluster.remove_nodes cluster.rename",
-        actions: "destroy node-add node-remove protect setup vip vip-setup vip-update",
         ..rule(Privilege::ChangeMembership)
     },
     // Without the settings file every member of haclient can grant permissions, so removing it belongs here too.
@@ -199,7 +184,6 @@ pub static TABLE: &[Rule] = &[
     Rule {
         commands: "config restore, config restore ...",
         remote: "config_restore",
-        actions: "restore",
         ..rule(Privilege::Restore)
     },
     Rule { remote: "relevo_log", ..rule(Privilege::ReadLogs) },

@@ -4,6 +4,11 @@ use maud::{Markup, html};
 use snapshot::{Code, Finding};
 use status::Remedy;
 
+use crate::actions::cluster::{ENABLE_ALL, SET_PROPERTY, SILENCE};
+use crate::actions::fencing::{CONFIRM_FENCING, DEVICE_CREATE, FENCE, PROTECT};
+use crate::actions::fields::{NAME, NODE, RESOURCE, VALUE};
+use crate::actions::nodes::{NODE_START, UNMAINTENANCE, UNSTANDBY};
+use crate::actions::resources::{CLEANUP, CLEAR, ENABLE, MANAGE, META};
 use crate::components::{act, act_named, act_on, remedy};
 use crate::language::say;
 use crate::{Filter, View, Viewer};
@@ -35,26 +40,26 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
             }
             _ => say!(l, "Set {name}", "Definir {name}"),
         };
-        act_named(viewer, view, "property", &[("name", name), ("value", value)], &text)
+        act_named(viewer, view, &SET_PROPERTY, &[(NAME, name), (VALUE, value)], &text)
     };
     Some(match next {
-        R::EnableResource(id) | R::EnableFenceDevice(id) => on("enable", id),
-        R::ManageResource(id) => on("manage", id),
+        R::EnableResource(id) | R::EnableFenceDevice(id) => on(&ENABLE, id),
+        R::ManageResource(id) => on(&MANAGE, id),
         R::CleanUpResource(id) => act_named(
             viewer,
             view,
-            "cleanup",
-            &[("resource", id)],
+            &CLEANUP,
+            &[(RESOURCE, id)],
             l.say("Clean up after fixing it", "Limpiar tras corregirlo"),
         ),
-        R::ClearResource(id) => on("clear", id),
+        R::ClearResource(id) => on(&CLEAR, id),
         R::SetMeta { resource, name, value } => {
-            let fields = [("resource", resource.as_str()), ("name", name), ("value", value)];
+            let fields = [(RESOURCE, resource.as_str()), (NAME, name), (VALUE, value)];
             let text = match *name {
                 "maintenance" => say!(l, "End maintenance", "Quitar de mantenimiento"),
                 _ => say!(l, "Set {name}={value}", "Definir {name}={value}"),
             };
-            act_named(viewer, view, "meta", &fields, &text)
+            act_named(viewer, view, &META, &fields, &text)
         }
         R::ExplainResource(id) | R::ShowUtilization(id) => {
             go(View::Resource(id.clone()), &say!(l, "View {id}", "Ver {id}"))
@@ -71,15 +76,15 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
         R::ShowQuorum | R::ShowMissingNodes | R::ShowMembers => {
             go(View::Nodes, l.say("View nodes", "Ver los nodos"))
         }
-        R::StartNode(node) => on("node-start", node),
-        R::EndStandby(node) => on("unstandby", node),
-        R::EndMaintenance(node) => on("unmaintenance", node),
+        R::StartNode(node) => on(&NODE_START, node),
+        R::EndStandby(node) => on(&UNSTANDBY, node),
+        R::EndMaintenance(node) => on(&UNMAINTENANCE, node),
         R::SetProperty { name, value } => property(name, &value.to_string()),
         R::UnifyProperty { name, value } => property(name, value),
         R::SetTimeout { name, seconds } => property(name, &seconds.to_string()),
-        R::EnableAtBoot => act(viewer, view, "enable-all", &[]),
-        R::CreateFenceDevice | R::ListFenceAgents => act(viewer, view, "device-create", &[]),
-        R::Protect | R::ProtectWithWitness => act(viewer, view, "protect", &[]),
+        R::EnableAtBoot => act(viewer, view, &ENABLE_ALL, &[]),
+        R::CreateFenceDevice | R::ListFenceAgents => act(viewer, view, &DEVICE_CREATE, &[]),
+        R::Protect | R::ProtectWithWitness => act(viewer, view, &PROTECT, &[]),
         R::ShowFenceDevices => {
             go(View::Fencing, l.say("Check the fence devices", "Revisar los dispositivos de fencing"))
         }
@@ -88,7 +93,7 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
         }
         R::FenceNode(node) => html! {
             (go(View::Fencing, l.say("Check the fence devices", "Revisar los dispositivos de fencing")))
-            (act_named(viewer, view, "fence", &[("node", node)], l.say("Fence again after the repair", "Repetir el fencing tras reparar")))
+            (act_named(viewer, view, &FENCE, &[(NODE, node)], l.say("Fence again after the repair", "Repetir el fencing tras reparar")))
         },
         R::ShowSbd => go(View::Watchdogs, l.say("View SBD", "Ver SBD")),
         _ => return None,
@@ -110,12 +115,12 @@ pub fn remedies(viewer: &Viewer, view: &View, finding: &Finding) -> Markup {
             details.last-resort {
                 summary { (l.say("If fencing cannot be repaired", "Si no se puede reparar el fencing")) }
                 p { (say!(l, "Power off {node} yourself and verify that it is off. Only then confirm it.", "Apague {node} usted mismo y compruebe que está apagado. Confírmelo solo entonces.")) }
-                (act_on(viewer, view, "confirm", &node))
+                (act_on(viewer, view, &CONFIRM_FENCING, &node))
             }
         }
         // Each node reports only its own start at boot, so that warning is silenced for all of them.
         @if let Some(key) = finding.key().map(|key| if key.code == Code::Boot { key.for_all() } else { key }) {
-            span.minor { (act_on(viewer, view, "silence", &key.to_string())) }
+            span.minor { (act_on(viewer, view, &SILENCE, &key.to_string())) }
         }
     }
 }

@@ -6,7 +6,7 @@ use snapshot::history::Severity;
 use snapshot::{Check, CheckState, Place, Resource};
 use status::Remedy;
 
-use crate::actions::find;
+use crate::actions::{Action, Field};
 use crate::language::say;
 use crate::phrases::{self, Tone};
 use crate::translate::{self, Translate};
@@ -61,29 +61,33 @@ pub fn agent_errors(viewer: &Viewer, resource: &str, node: &str, lines: &[String
 }
 
 /// The button that opens the form of an action; empty if the viewer lacks the permission.
-pub fn act(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)]) -> Markup {
-    match find(name) {
-        Some(action) => act_named(viewer, view, name, fields, action.title(viewer.language)),
-        None => html! {},
-    }
+pub fn act(viewer: &Viewer, view: &View, action: &Action, fields: &[(&Field, &str)]) -> Markup {
+    act_named(viewer, view, action, fields, action.title(viewer.language))
 }
 
 /// Like [`act`], for an action that needs only its object.
-pub fn act_on(viewer: &Viewer, view: &View, name: &str, object: &str) -> Markup {
-    html! { @if let Some(action) = find(name) { (act(viewer, view, name, &[(action.about, object)])) } }
+pub fn act_on(viewer: &Viewer, view: &View, action: &Action, object: &str) -> Markup {
+    act(viewer, view, action, action.about.map(|field| (field, object)).as_slice())
 }
 
 /// Like [`act`], with another label.
-pub fn act_named(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)], text: &str) -> Markup {
-    let Some(action) = find(name).filter(|action| viewer.rights.permit(action)) else { return html! {} };
-    let mut query = vec![("do", name)];
-    query.extend(fields);
+pub fn act_named(
+    viewer: &Viewer,
+    view: &View,
+    action: &Action,
+    fields: &[(&Field, &str)],
+    text: &str,
+) -> Markup {
+    if !viewer.rights.permit(action) {
+        return html! {};
+    }
+    let mut query = vec![("do", action.name)];
+    query.extend(fields.iter().map(|(field, value)| (field.name, *value)));
+
     // A list has the same button in every row, so a screen reader needs the object's name.
-    let object = fields
-        .iter()
-        .find(|(field, _)| *field == action.about)
-        .map(|(_, object)| format!("{text}: {object}"));
-    html! { a.a.danger[action.is_dangerous()] href=(view.with(&query)) aria-label=[object] { (text) } }
+    let object = fields.iter().find(|(field, _)| action.about.is_some_and(|about| about.name == field.name));
+    let label = object.map(|(_, object)| format!("{text}: {object}"));
+    html! { a.a.danger[action.is_dangerous] href=(view.with(&query)) aria-label=[label] { (text) } }
 }
 
 /// A drop-down menu with a line between its sections; empty if they are.

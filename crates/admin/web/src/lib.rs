@@ -1,8 +1,8 @@
 //! Renders the web UI as HTML. `pcsd` serves it.
 //!
 //! A page is a function of the [`View`], the [`ClusterState`] and the [`Viewer`]. [`document`] renders the whole page, and
-//! [`live`] the part that is updated while it is open. [`actions`] lists what users can do, each with its form and the
-//! permission that it requires. All text passes through `maud`, which escapes it, so user input cannot become markup.
+//! [`live`] the part that is updated while it is open. [`actions`] defines what users can do, each with its fields, its
+//! privilege and its operation. All text passes through `maud`, which escapes it, so user input cannot become markup.
 
 pub mod actions;
 mod advice;
@@ -194,5 +194,5 @@ pub struct Flash {
     pub command: String,
     pub text: String,
     /// The action that usually follows, and its object.
-    pub next: Option<(&'static str, String)>,
+    pub next: Option<(&'static actions::Action, String)>,
 }

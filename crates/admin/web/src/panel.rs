@@ -4,16 +4,18 @@ mod fields;
 mod parameters;
 
 use maud::{Markup, html};
+use operations::{Operation, Preview};
 use snapshot::Snapshot;
 
-pub(crate) use fields::field;
-use fields::{Field, input};
+use fields::input;
 pub use parameters::{Agent, Parameter};
 
-use crate::actions::{Action, Override, Slot, SlotKind};
+use crate::actions::fields::{AGENT, ID, NAME, NODE, RESOURCE, VALUE};
+use crate::actions::resources::{INTERVAL, META, MOVE_KEEP, TIMEOUT};
+use crate::actions::{Action, Command, Input, Override, PARAMETER_PREFIX, Sequel, Slot, Values, Work};
 use crate::components::act_named;
 use crate::language::say;
-use crate::{Effect, Form, Language, Plan, View, Viewer};
+use crate::{Effect, Filter, Form, Language, Plan, Running, View, Viewer};
 
 /// The most agents that are suggested for an unknown name.
 const SUGGESTIONS_MAX: usize = 12;
@@ -35,7 +37,7 @@ pub struct Panel {
     pub current: Vec<(String, String)>,
     /// The known names, for a form that asks for a name and a value.
     pub names: Vec<Parameter>,
-    /// The [`fingerprint`] of the action's object when the form was rendered.
+    /// The [`Panel::fingerprint`] of the action's object when the form was rendered.
     pub seen: String,
     /// The warnings of a successful preview.
     pub warnings: Vec<String>,
@@ -64,7 +66,7 @@ pub enum Stage {
 }
 
 /// A hash of an object's configuration, which detects concurrent changes. Empty if there is no such object.
-pub fn fingerprint(cib: &xml::Document, id: &str) -> String {
+pub(crate) fn fingerprint(cib: &xml::Document, id: &str) -> String {
     let configuration = cib.child(cib.root(), "configuration");
     let found = configuration.filter(|_| !id.is_empty()).and_then(|top| {
         let by_name =
@@ -80,11 +82,25 @@ fn value_of<'a>(pairs: &'a [(String, String)], name: &str) -> Option<&'a str> {
 
 impl Panel {
     /// A form opened from a button. The object that the button names is not asked for again.
-    pub fn open(action: &'static Action, mut form: Form, current: Vec<(String, String)>) -> Panel {
+    pub fn open(
+        action: &'static Action,
+        mut form: Form,
+        current: Vec<(String, String)>,
+        running: Option<&Running>,
+    ) -> Panel {
         // A preview runs the health check and the agent's validation, so a link from another site must not supply their input.
-        form.retain(|name| name != "check" && !name.starts_with("o_"));
-        if form.has(action.about) {
+        form.retain(|name| !name.starts_with(PARAMETER_PREFIX));
+        for slot in action.slots().iter().filter(|slot| slot.field.is_run_by_preview) {
+            form.set(slot.field.name, "");
+        }
+
+        if action.about.is_some_and(|field| form.has(field.name)) {
             form.set(FIXED, "yes");
+        }
+        if let Some(initial_values) = action.initial_values {
+            for (field, value) in initial_values(&Values::new(&form, &current, running)) {
+                form.set(field.name, &value);
+            }
         }
         Panel::new(action, form, current)
     }
@@ -98,16 +114,9 @@ impl Panel {
             form.set("o_ip", ip);
             form.set("o_cidr_netmask", length);
         }
-        for (name, value) in action.presets {
-            if !form.has(name) {
-                form.set(name, value);
-            }
-        }
-        for slot in action.slots() {
-            if let Some(known) =
-                field(slot.name).filter(|known| !known.preset.is_empty() && !form.has(known.name))
-            {
-                form.set(known.name, known.preset);
+        for Slot { field, .. } in action.slots() {
+            if !field.preset.is_empty() && !form.has(field.name) {
+                form.set(field.name, field.preset);
             }
         }
         let is_as_before = |name: &str, value: &str| {
@@ -116,7 +125,7 @@ impl Panel {
             value == own || value == base::shown_value(name, own)
         };
         let kept = form.pairs().filter(|(name, value)| {
-            name.strip_prefix("o_").is_none_or(|option| !is_as_before(option, value.trim()))
+            name.strip_prefix(PARAMETER_PREFIX).is_none_or(|option| !is_as_before(option, value.trim()))
         });
         let mut reduced = Form::default();
         kept.for_each(|(name, value)| reduced.set(name, value));
@@ -134,35 +143,75 @@ impl Panel {
         }
     }
 
-    /// The parameters that the form sets. A placeholder inside an edited value stands for the secret that is there now.
+    fn values<'a>(&'a self, running: Option<&'a Running>) -> Values<'a> {
+        Values::new(&self.form, &self.current, running)
+    }
+
+    /// The parameters that the form sets.
     pub fn parameters(&self) -> Vec<(String, String)> {
-        let stored = |(name, value): (&str, &str)| {
-            let own = value_of(&self.current, name).unwrap_or_default();
-            let restored = base::restore_embedded_secrets(value, own, base::HIDDEN_VALUE);
-            (name.to_string(), restored.unwrap_or_else(|| value.into()))
-        };
-        self.form.starting("o_").map(stored).collect()
+        self.values(None).parameters()
+    }
+
+    /// The equivalent command; `None` unless the form is complete.
+    pub fn command(&self, running: Option<&Running>) -> Option<Command> {
+        let mut command = self.action.command(&self.form).ok()?;
+        command.line = self.action.whole_command.map(|line| line(&self.values(running)));
+        Some(command)
+    }
+
+    /// The operation of a complete form; `None` for a simulation.
+    pub fn operation(&self, running: Option<&Running>) -> Option<Operation> {
+        match self.action.work {
+            Work::Run(operation) => Some(operation(&self.values(running))),
+            Work::Simulate(_) => None,
+        }
+    }
+
+    /// What the preview simulates; `None` if the effect cannot be predicted.
+    pub fn preview(&self, running: Option<&Running>) -> Option<Preview> {
+        match self.action.work {
+            Work::Run(operation) => Preview::of(operation(&self.values(running))),
+            Work::Simulate(preview) => Some(preview(&self.values(running))),
+        }
+    }
+
+    /// Why the action's own definition refuses these values, if it does.
+    pub fn refusal(&self, running: Option<&Running>, language: Language) -> Option<String> {
+        (self.action.refusal?)(&self.values(running), language)
+    }
+
+    /// A hash of the action's object, which detects concurrent changes. Empty if there is no such object.
+    pub fn fingerprint(&self, cib: &xml::Document) -> String {
+        if !self.action.replaces_configuration {
+            return fingerprint(cib, self.about());
+        }
+        // Any change invalidates the preview of a restore, and may reuse the checkpoint's number.
+        let configuration = cib.child(cib.root(), "configuration");
+        configuration.map(|all| xml::md5_hex(cib.node_to_text(all).as_bytes())).unwrap_or_default()
+    }
+
+    /// The nodes that the form names. If the action logs in, it does so to these.
+    pub fn nodes(&self) -> Vec<String> {
+        self.form.list(self.action.logs_in_to.unwrap_or(NODE).name)
     }
 
     /// The agent whose parameters the form shows.
     pub fn agent_name(&self, snapshot: Option<&Snapshot>) -> Option<String> {
-        if !self.action.slots().iter().any(|slot| slot.kind == SlotKind::Pairs) {
-            return None;
-        }
-        let existing = snapshot.and_then(|snapshot| snapshot.resource(self.form.text("resource")));
-        let name = existing.map_or(self.form.text("agent"), |resource| resource.agent.as_str());
+        self.action.parameters()?;
+        let existing = snapshot.and_then(|snapshot| snapshot.resource(self.form.text(RESOURCE.name)));
+        let name = existing.map_or(self.form.text(AGENT.name), |resource| resource.agent.as_str());
         Some(name.to_string()).filter(|name| !name.is_empty())
     }
 
     /// Sets the agent whose parameters the form shows. `name` is its full name.
     pub fn set_agent(&mut self, name: &str, agent: Agent) {
         if self.action.creates() {
-            self.form.set("agent", name);
+            self.form.set(AGENT.name, name);
         }
         if !self.has_been_asked() {
             let (interval, timeout) = agent.basic_monitor().unwrap_or_default();
-            self.form.set("interval", interval);
-            self.form.set("timeout", timeout);
+            self.form.set(INTERVAL.name, interval);
+            self.form.set(TIMEOUT.name, timeout);
         }
         self.agent = Some(agent);
     }
@@ -171,40 +220,50 @@ impl Panel {
     fn suggestions(&self) -> Vec<&String> {
         let short =
             |name: &str| name.rsplit(':').next().unwrap_or(name).trim_start_matches("fence_").to_lowercase();
-        let (entered, names) =
-            (short(self.form.text("agent")), self.agents.iter().map(|name| short(name)).collect::<Vec<_>>());
+        let (entered, names) = (
+            short(self.form.text(AGENT.name)),
+            self.agents.iter().map(|name| short(name)).collect::<Vec<_>>(),
+        );
         let nearest = base::nearest(&entered, names.iter().map(String::as_str));
         let is_similar = |name: &str| name.contains(&entered) || nearest == Some(name);
         self.agents.iter().filter(|name| is_similar(&short(name))).take(SUGGESTIONS_MAX).collect()
     }
 
     /// The action to offer after this one, and its object.
-    pub fn next_action(&self) -> Option<(&'static str, String)> {
-        match self.action.name {
-            "device-create" => Some(("device-test", self.form.optional("id")?)),
-            "notify-mail" | "notify-chat" | "notify-webhook" | "notify-script"
-                if self.form.has("untested") =>
-            {
-                Some(("notify-test", self.form.optional("id")?))
-            }
-            "device-update" => Some(("device-test", self.form.optional("resource")?)),
+    pub fn next_action(&self) -> Option<(&'static Action, String)> {
+        match self.action.sequel {
+            Sequel::Offer(next) => next(&self.values(None)),
             _ => None,
         }
     }
 
+    /// The URL to show after the action has succeeded. `view` is where it was started.
+    pub fn next_address(&self, view: &View) -> String {
+        let about = self.about();
+        let next = match (&self.action.sequel, view) {
+            (Sequel::ShowList, View::Resource(id)) if id == about => View::Resources(Filter::default()),
+            (Sequel::ShowList, View::Constraint(id)) if id == about => View::Constraints(Filter::default()),
+            (Sequel::ShowList, View::Node(name)) if name == about => View::Nodes,
+            (Sequel::ShowResource(field), _) => View::Resource(self.form.text(field.name).into()),
+            (_, View::Diff(..)) if self.action.replaces_configuration => View::Checkpoints(Filter::default()),
+            _ => view.clone(),
+        };
+        next.address()
+    }
+
     /// Whether the user has seen the parameters of the selected agent.
     pub fn has_been_asked(&self) -> bool {
-        !self.action.creates() || self.form.text("asked") == self.form.text("agent")
+        !self.action.creates() || self.form.text("asked") == self.form.text(AGENT.name)
     }
 
     /// The definition of the name that was entered.
     fn named(&self) -> Option<&Parameter> {
-        self.names.iter().find(|one| one.name == self.form.text("name"))
+        self.names.iter().find(|one| one.name == self.form.text(NAME.name))
     }
 
-    /// The object of the action.
-    fn about(&self) -> &str {
-        self.form.text(self.action.about)
+    /// The object of the action; empty if it has none.
+    pub fn about(&self) -> &str {
+        self.action.about.map_or("", |field| self.form.text(field.name))
     }
 }
 
@@ -233,9 +292,7 @@ pub(crate) fn embedded(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
         form.fields id=(action.name) data-keep="" method="post" action="/manage/do" {
             input type="hidden" name="do" value=(action.name);
             input type="hidden" name="back" value=(view.address());
-            @for slot in action.slots() {
-                @if let Some(known) = field(slot.name) { (input(l, panel, slot, known, None)) }
-            }
+            @for slot in action.slots() { (input(l, panel, slot, None)) }
             (password(l))
             p { (l.say(action.note.0, action.note.1)) }
             div.acts { button.a.p name="step" value="go" { (action.title(l)) } }
@@ -248,21 +305,17 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
     let l = viewer.language;
     let action = panel.action;
     let is_chosen = |slot: &Slot| {
-        (slot.name == action.about || action.given.contains(&slot.name))
+        (action.about == Some(slot.field) || action.given.contains(&slot.field))
             && panel.form.has(FIXED)
             && !action.creates()
     };
-    let asked: Vec<(Slot, &Field)> = action
-        .slots()
-        .into_iter()
-        .filter(|slot| !is_chosen(slot))
-        .filter_map(|slot| Some((slot, field(slot.name)?)))
-        .collect();
-    let has_fields = !asked.is_empty() || panel.agent.is_some() || !action.logs_in_to.is_empty();
+    let (chosen, asked): (Vec<Slot>, Vec<Slot>) = action.slots().into_iter().partition(is_chosen);
+    let has_fields = !asked.is_empty() || panel.agent.is_some() || action.logs_in();
     let needs_agent = action.creates() && panel.agent.is_none();
     // The fields that follow the parameters in the command follow them in the form.
-    let (first, last) = asked
-        .split_at(asked.iter().position(|(slot, _)| slot.name == "agent").map_or(asked.len(), |at| at + 1));
+    let (first, last) = asked.split_at(
+        asked.iter().position(|slot| slot.field.input == Input::Agent).map_or(asked.len(), |at| at + 1),
+    );
     let note = l.say(action.note.0, action.note.1);
     let ready = matches!(panel.stage, Stage::Ready { .. });
     let options = match &panel.stage {
@@ -282,26 +335,24 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                 input type="hidden" name="back" value=(view.address());
                 input type="hidden" name="seen" value=(panel.seen);
                 input type="hidden" name=(FIXED) value=(panel.form.text(FIXED));
-                @for slot in action.slots().iter().filter(|slot| is_chosen(slot)) {
-                    input type="hidden" name=(slot.name) value=(panel.form.text(slot.name));
-                }
-                @for (slot, known) in first { (input(l, panel, *slot, known, snapshot)) }
+                @for Slot { field, .. } in chosen { input type="hidden" name=(field.name) value=(panel.form.text(field.name)); }
+                @for slot in first { (input(l, panel, *slot, snapshot)) }
                 (parameters::render(l, panel, snapshot))
-                @if !needs_agent { @for (slot, known) in last { (input(l, panel, *slot, known, snapshot)) } }
-                @if !action.logs_in_to.is_empty() { (password(l)) }
+                @if !needs_agent { @for slot in last { (input(l, panel, *slot, snapshot)) } }
+                @if action.logs_in() { (password(l)) }
                 div.outcome { (outcome(panel, view, viewer)) }
                 @if can_force {
                     label.check { input type="checkbox" name="force" value=(options); span { (l.say("Override the errors", "Forzar a pesar de los errores")) } }
                 }
                 div.acts {
-                    @if !action.words.is_empty() && (ready || can_force || !action.logs_in_to.is_empty()) {
-                        button.a.p.danger[action.is_dangerous()] name="step" value="go" { (l.say("Apply", "Aplicar")) }
+                    @if !action.is_simulation() && (ready || can_force || action.logs_in()) {
+                        button.a.p.danger[action.is_dangerous] name="step" value="go" { (l.say("Apply", "Aplicar")) }
                     }
                     @if matches!(panel.stage, Stage::Refused { .. } | Stage::Overtaken { .. }) && !has_fields && !can_force {
                         button.a name="step" value="look" { (l.say("Retry", "Reintentar")) }
                     }
-                    @if moves_back { button.a.p name="do" value="move-keep" { (l.say("Move and keep there", "Mover y mantener allí")) } }
-                    @if has_fields && action.logs_in_to.is_empty() {
+                    @if moves_back { button.a.p name="do" value=(MOVE_KEEP.name) { (MOVE_KEEP.title(l)) } }
+                    @if has_fields && !action.logs_in() {
                         button.a.p[!ready && !can_force && !moves_back] name="step" value="look" {
                             (if needs_agent { l.say("Next", "Siguiente") } else { l.say("Preview", "Vista previa") })
                         }
@@ -321,7 +372,7 @@ fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
             Stage::NoAgent { reason } => {
                 p.bad role="alert" { (reason) }
                 div.acts { @for agent in panel.suggestions() {
-                    a.a href=(view.with(&[("do", panel.action.name), ("agent", agent), ("id", panel.form.text("id"))])) { (agent) }
+                    a.a href=(view.with(&[("do", panel.action.name), (AGENT.name, agent), (ID.name, panel.form.text(ID.name))])) { (agent) }
                 } }
             }
             Stage::MovesBack => {
@@ -330,8 +381,8 @@ fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
                     "{about} would not stay there, because its stickiness does not outweigh the cluster's preference for another node. Keep it there with a constraint, or raise its stickiness first.",
                     "{about} no se quedaría allí, porque su stickiness no supera la preferencia del clúster por otro nodo. Manténgalo allí con una restricción, o aumente antes su stickiness."
                 )) }
-                @let fields = [("resource", about), ("name", "resource-stickiness"), ("value", "100")];
-                p { (act_named(viewer, view, "meta", &fields, l.say("Set stickiness", "Definir stickiness"))) }
+                @let fields = [(RESOURCE, about), (NAME, "resource-stickiness"), (VALUE, "100")];
+                p { (act_named(viewer, view, &META, &fields, l.say("Set stickiness", "Definir stickiness"))) }
             }
             Stage::Overtaken { by } => p.bad role="alert" {
                 (l.say("The configuration was changed in the meantime by ", "La configuración ha sido modificada entretanto por ")) (by)

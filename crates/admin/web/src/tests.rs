@@ -5,7 +5,7 @@ use std::sync::Arc;
 use snapshot::{Outside, Snapshot};
 
 use super::*;
-use privileges::{Entrance, Permission, Privilege};
+use privileges::{Permission, Privilege};
 
 use crate::actions::find;
 use crate::panel::Stage;
@@ -267,10 +267,8 @@ fn a_read_only_user_is_offered_no_changes() {
         let page = document(&running(), &view, &viewer, None, None);
         let offered: Vec<&str> =
             page.split("do=").skip(1).filter_map(|rest| rest.split(['&', '"']).next()).collect();
-        let more: Vec<&&str> = offered
-            .iter()
-            .filter(|name| Entrance::Action(name).privilege() != Some(Privilege::View))
-            .collect();
+        let more: Vec<&&str> =
+            offered.iter().filter(|name| find(name).unwrap().privilege != Privilege::View).collect();
         assert!(more.is_empty(), "{view:?}: {more:?}");
     }
     assert!(document(&running(), &View::Nodes, &viewer(ALL), None, None).contains("do=node-add"));
@@ -627,9 +625,9 @@ fn the_command_of_a_notification_has_no_secret() {
 
 #[test]
 fn a_link_cannot_supply_a_program_for_the_preview_to_run() {
-    for action in ["vip", "update"] {
-        let form = Form::parse("ip=192.0.2.1&resource=web&check=/bin/x&o_httpd=/bin/x");
-        let panel = Panel::open(find(action).unwrap(), form, Vec::new());
+    for (action, field) in [("vip", "check"), ("vip-setup", "check"), ("update", "o_httpd")] {
+        let form = Form::parse(&format!("ip=192.0.2.1&resource=web&{field}=/bin/x"));
+        let panel = Panel::open(find(action).unwrap(), form, Vec::new(), None);
         assert!(panel.form.has("ip") && panel.form.pairs().all(|(_, value)| value != "/bin/x"));
     }
 }

@@ -1,12 +1,9 @@
 //! Compares the table of privileges with everything that pcsd serves.
 
 use privileges::{Entrance, Permission, Privilege, Requirement, Rule, TABLE};
-use web::actions::ACTIONS;
-use web::{Form, Panel};
 
 use crate::api::local_calls;
 use crate::pcs_web_ui::legacy;
-use crate::web_pages::requests;
 
 /// The `/remote/` calls are the arms of `match name`, which cannot be enumerated at run time.
 fn remote_calls() -> Vec<&'static str> {
@@ -34,7 +31,6 @@ fn the_table_lists_exactly_what_is_served() {
         crate::server::all_routes(true).paths().map(Entrance::Route).collect();
     served.extend(remote_calls().into_iter().map(Entrance::Remote));
     served.extend(api::names().chain(local_calls::CALLS.map(|(name, _)| name)).map(Entrance::Api));
-    served.extend(ACTIONS.iter().map(|action| Entrance::Action(action.name)));
     let unlisted: Vec<_> = served.iter().filter(|entrance| entrance.privilege().is_none()).collect();
     assert!(unlisted.is_empty(), "add these to privileges/src/table.rs: {unlisted:?}");
     // For commands and files, the table itself is the list.
@@ -45,15 +41,6 @@ fn the_table_lists_exactly_what_is_served() {
         })
         .collect();
     assert!(stale.is_empty(), "nothing serves {stale:?}");
-}
-
-#[test]
-fn an_action_has_the_privilege_of_its_operation() {
-    for action in ACTIONS {
-        let operation = requests::operation(&Panel::new(action, Form::default(), Vec::new()));
-        let used = operation.map_or(vec![Privilege::View], |operation| operation.privileges());
-        assert_eq!(Vec::from_iter(Entrance::Action(action.name).privilege()), used, "{}", action.name);
-    }
 }
 
 /// docs/security.md: `read` allows status, configuration and metrics.

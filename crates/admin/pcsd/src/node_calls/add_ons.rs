@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use admin::{Force, ForceFlag};
+use operations::{LocalOperation, Operation};
 use serde_json::json;
 use sys::service::has_unit;
 
@@ -14,7 +15,6 @@ use crate::node::local::CIB;
 use crate::node::services::systemctl;
 use crate::node::{files, services};
 use crate::worker::client;
-use crate::worker::operation::{LocalOperation, Operation};
 
 const LIMIT: Duration = Duration::from_secs(60);
 /// The CA certificate of qnetd, if this host runs it.

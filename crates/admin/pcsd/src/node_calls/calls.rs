@@ -9,6 +9,7 @@ use admin::{Code, Force, ForceFlag};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use corosync_conf::{File, ReadError};
+use operations::{ClusterOperation, Daemon, LocalOperation, Operation};
 use privileges::Entrance;
 use procedures::maintenance::inquiry;
 use serde_json::{Map, Value, json};
@@ -29,7 +30,6 @@ use crate::peers::forward::Reply;
 use crate::peers::{convergence, forward, overview};
 use crate::worker::client;
 use crate::worker::client::{Call, End};
-use crate::worker::operation::{ClusterOperation, Daemon, LocalOperation, Operation};
 use crate::worker::protocol::Message;
 
 /// The timeout for starting, stopping or destroying the cluster on this node.

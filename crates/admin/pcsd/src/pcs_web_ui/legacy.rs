@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use admin::{Code, Force, ForceFlag};
+use operations::{AclOperation, ConstraintOperation, NodeOperation, Operation, Pairs, ResourceOperation};
 use privileges::Privilege;
 use serde_json::{Map, Value, json};
 
@@ -13,9 +14,6 @@ use crate::auth::user::User;
 use crate::http::answer::Answer;
 use crate::worker::client;
 use crate::worker::client::{Call, Outcome};
-use crate::worker::operation::{
-    AclOperation, ConstraintOperation, NodeOperation, Operation, Pairs, ResourceOperation,
-};
 
 /// The call whose privileges depend on its fields.
 pub const SET_PROPERTIES: &str = "update_cluster_settings";

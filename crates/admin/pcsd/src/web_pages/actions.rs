@@ -4,15 +4,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use admin::{Code, ForceFlag, Severity};
+use admin::{Code, Force, ForceFlag, Severity};
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Redirect, Response};
+use operations::{ClusterOperation, Operation};
 use serde_json::{Value, json};
 use snapshot::{NodeKind, Snapshot};
+use web::actions::fields::ADDRESS;
 use web::actions::{Command, Override};
-use web::panel::{Stage, fingerprint};
-use web::{ClusterState, Filter, Flash, Form, Job, Language, Panel, Sheet, View, Viewer};
+use web::panel::Stage;
+use web::{ClusterState, Flash, Form, Job, Language, Panel, Running, Sheet, View, Viewer};
 
 use crate::auth::access;
 use crate::auth::user::User;
@@ -20,12 +22,11 @@ use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted};
 use crate::state::{App, AppState};
 use crate::web_pages::context::{read, set_flash, viewer_of};
+use crate::web_pages::form_data;
 use crate::web_pages::jobs::{Ended, QUICK};
 use crate::web_pages::live_state::Observed;
-use crate::web_pages::{form_data, requests, virtual_ip};
 use crate::worker::client;
 use crate::worker::client::{Call, Outcome};
-use crate::worker::operation::{ClusterOperation, NodeOperation, Operation};
 use crate::worker::protocol::Request as WorkerRequest;
 
 /// The timeout of a preview.
@@ -38,25 +39,26 @@ const STEPWISE_LIMIT: Duration = Duration::from_secs(4 * 60 * 60);
 const OUTPUT_MAX: usize = 2_000;
 
 pub fn snapshot(shown: &Observed) -> Option<&Snapshot> {
+    running(shown).map(|running| &running.snapshot)
+}
+
+pub fn running(shown: &Observed) -> Option<&Running> {
     match &shown.scene {
-        ClusterState::Running(running) => Some(&running.snapshot),
+        ClusterState::Running(running) => Some(running),
         _ => None,
     }
 }
 
 /// The current state of the action's object, used to detect concurrent changes.
 fn now(shown: &Observed, panel: &Panel) -> String {
-    match &shown.scene {
-        // Any change invalidates the preview of a restore, and may reuse the checkpoint's number.
-        ClusterState::Running(running) if panel.action.replaces_configuration() => {
-            let configuration = running.cib.child(running.cib.root(), "configuration");
-            configuration
-                .map(|all| xml::md5_hex(running.cib.node_to_text(all).as_bytes()))
-                .unwrap_or_default()
-        }
-        ClusterState::Running(running) => fingerprint(&running.cib, panel.form.text(panel.action.about)),
-        _ => String::new(),
-    }
+    running(shown).map(|running| panel.fingerprint(&running.cib)).unwrap_or_default()
+}
+
+fn force(form: &Form) -> Force {
+    Force::flags(Override::given(form).into_iter().map(|given| match given {
+        Override::Force => ForceFlag::Force,
+        Override::SkipOffline => ForceFlag::SkipOffline,
+    }))
 }
 
 fn short(text: &str) -> String {
@@ -65,24 +67,28 @@ fn short(text: &str) -> String {
 
 /// The pcs command that a form stands for, if it is complete.
 fn command_of(shown: &Observed, panel: &Panel) -> Option<Command> {
-    let mut command = panel.action.command(&panel.form).ok()?;
+    let mut command = panel.command(running(shown))?;
     let agent = panel.agent_name(snapshot(shown)).unwrap_or_default();
     if let ["ocf", provider, kind] = agent.split(':').collect::<Vec<_>>()[..] {
         command.private = admin::agent::private_parameters_of(&admin::AgentDirs::default(), provider, kind);
     }
-    if panel.action.name != "vip"
-        && let Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))) = operation_of(shown, panel)
-    {
-        command.line = Some(request.shown_command());
-    }
     Some(command)
 }
 
-fn operation_of(shown: &Observed, panel: &Panel) -> Option<Operation> {
-    match virtual_ip::edited(shown, panel) {
-        Some(request) => Some(Operation::Cluster(ClusterOperation::AddVirtualIp(Box::new(request)))),
-        None => requests::operation(panel),
+/// The request that previews a complete form; `None` if its effect cannot be predicted.
+fn preview_request(shown: &Observed, panel: &Panel, language: Language) -> Option<WorkerRequest> {
+    if panel.action.logs_in() {
+        return None;
     }
+    Some(match panel.operation(running(shown)) {
+        Some(Operation::Cluster(ClusterOperation::Protect(request))) => {
+            WorkerRequest::PlanProtection(request)
+        }
+        Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))) => {
+            WorkerRequest::PlanVirtualIp(request)
+        }
+        _ => WorkerRequest::Preview(panel.preview(running(shown))?, force(&panel.form), language),
+    })
 }
 
 /// Loads the data that the form needs and, if the form is complete, previews the action.
@@ -99,27 +105,16 @@ pub async fn prepare(
         return panel;
     }
     let Some(command) = command_of(shown, &panel) else { return panel };
-    let command = if command.words.is_empty() { String::new() } else { command.text() };
-    if let Some(text) = virtual_ip::refusal(shown, &panel, language) {
+    let command = command.text();
+    if let Some(text) = panel.refusal(running(shown), language) {
         panel.stage = Stage::Refused { command, text, overrides: Vec::new() };
         return panel;
     }
-    let request = match (operation_of(shown, &panel), requests::preview(&panel)) {
-        (Some(Operation::Cluster(ClusterOperation::Protect(request))), _) => {
-            WorkerRequest::PlanProtection(request)
-        }
-        // New nodes cannot be inspected before the login.
-        (Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))), _)
-            if request.nodes.is_empty() =>
-        {
-            WorkerRequest::PlanVirtualIp(request)
-        }
-        (_, Some(preview)) => WorkerRequest::Preview(preview, requests::force(&panel.form), language),
-        (_, None) => {
-            panel.stage = Stage::Ready { command, effects: None };
-            return panel;
-        }
+    let Some(request) = preview_request(shown, &panel, language) else {
+        panel.stage = Stage::Ready { command, effects: None };
+        return panel;
     };
+
     let outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
     // An operation that fails on a copy of the CIB would fail on the cluster too.
     panel.stage = match outcome.is_success() {
@@ -159,20 +154,6 @@ fn refused(command: String, form: &Form, outcome: &Outcome) -> Stage {
     Stage::Refused { command, text: short(&outcome.reasons()), overrides }
 }
 
-/// The view to show after the action. It must not be that of a deleted object.
-fn next(view: View, panel: &Panel) -> View {
-    let about = panel.form.text(panel.action.about);
-    let is_removal = panel.action.name.contains("delete") || panel.action.name.contains("remove");
-    match &view {
-        View::Resource(id) if is_removal && id == about => View::Resources(Filter::default()),
-        View::Constraint(id) if is_removal && id == about => View::Constraints(Filter::default()),
-        View::Diff(..) if panel.action.replaces_configuration() => View::Checkpoints(Filter::default()),
-        View::Node(name) if is_removal && name == about => View::Nodes,
-        _ if panel.action.name == "create" => View::Resource(panel.form.text("id").to_string()),
-        _ => view,
-    }
-}
-
 pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
     let Posted { user, headers, form } = match posted(&shared, &peer, request).await {
         Ok(posted) => posted,
@@ -193,8 +174,8 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
         );
         return (StatusCode::FORBIDDEN, text).into_response();
     }
-    let is_confirmed = form.text("step") == "go" && !action.words.is_empty();
-    let current = form_data::current(&shown, &form);
+    let is_confirmed = form.text("step") == "go" && !action.is_simulation();
+    let current = form_data::current(&shown, action, &form);
     let panel = Panel::new(action, form, current);
     let context = ActionContext { shared: &shared, user: &user, shown: &shown, viewer: &viewer, view: &view };
     if !is_confirmed {
@@ -237,12 +218,12 @@ impl ActionContext<'_> {
             return Err(panel);
         }
         let (Some(command), Some(operation)) =
-            (command_of(self.shown, &panel), operation_of(self.shown, &panel))
+            (command_of(self.shown, &panel), panel.operation(running(self.shown)))
         else {
             return Err(again(panel).await);
         };
         let was_shown = panel.form.text("looked") == command.text() || panel.form.has("force");
-        if !was_shown && panel.action.logs_in_to.is_empty() {
+        if !was_shown && !panel.action.logs_in() {
             return Err(again(panel).await);
         }
         let Some(id) = self.begin(&panel, command, operation, peer) else {
@@ -266,23 +247,15 @@ impl ActionContext<'_> {
             return Some(id);
         }
         let id = crate::auth::tokens::random_text().ok()?;
-        let (expected, members) = concerned(self.shown, panel);
-        let about = panel.form.text(panel.action.about);
+        let (expected, members) = concerned(self.shown, panel, &operation);
         let begun_s = sys::clock::now_s();
-        let job = Job::new(id.clone(), panel.action, about, &text, begun_s, &expected, &members);
+        let job = Job::new(id.clone(), panel.action, panel.about(), &text, begun_s, &expected, &members);
         self.shared.jobs.begin(self.user, job, &command, panel, self.view)?;
         let (shared, user, panel) = (self.shared.clone(), self.user.clone(), panel.clone());
         let (number, address) = (id.clone(), peer.address);
         tokio::spawn(async move {
-            let limit = match operation {
-                Operation::Cluster(ClusterOperation::Protect(_) | ClusterOperation::AddVirtualIp(_))
-                | Operation::Node(
-                    _,
-                    NodeOperation::TestFencing | NodeOperation::Drain | NodeOperation::UndoDrain,
-                ) => STEPWISE_LIMIT,
-                _ => LIMIT,
-            };
-            let request = WorkerRequest::Run(operation, requests::force(&panel.form));
+            let limit = if operation.is_stepwise() { STEPWISE_LIMIT } else { LIMIT };
+            let request = WorkerRequest::Run(operation, force(&panel.form));
             let outcome = match log_in(&shared, &user, &panel).await.filter(|login| !login.is_success()) {
                 Some(failed_login) => failed_login,
                 None => {
@@ -300,25 +273,23 @@ impl ActionContext<'_> {
 
 /// Authenticates to the nodes with the password from the form.
 async fn log_in(shared: &AppState, user: &User, panel: &Panel) -> Option<Outcome> {
-    let field = panel.action.logs_in_to;
-    if field.is_empty() {
+    if !panel.action.logs_in() {
         return None;
     }
-    let address = panel.form.text("address");
+    let address = panel.form.text(ADDRESS.name);
     let host = |name: &str| {
         let address = if address.is_empty() { name } else { address };
         let login = json!({"username": access::SUPERUSER, "password": panel.form.text("password"),
             "dest_list": [{"addr": address, "port": shared.port}]});
         (name.to_string(), login)
     };
-    let hosts: serde_json::Map<String, Value> =
-        panel.form.list(field).iter().map(|name| host(name)).collect();
+    let hosts: serde_json::Map<String, Value> = panel.nodes().iter().map(|name| host(name)).collect();
     let order = Call::new("auth.auth_hosts", json!({ "hosts": hosts }));
     Some(client::call(&shared.directory, user, &order).await)
 }
 
 /// The nodes that the action affects, and all nodes of the cluster.
-fn concerned(shown: &Observed, panel: &Panel) -> (Vec<String>, Vec<String>) {
+fn concerned(shown: &Observed, panel: &Panel, operation: &Operation) -> (Vec<String>, Vec<String>) {
     let members: Vec<String> = match &shown.scene {
         ClusterState::Running(running) => {
             let members = running.snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member);
@@ -327,10 +298,8 @@ fn concerned(shown: &Observed, panel: &Panel) -> (Vec<String>, Vec<String>) {
         ClusterState::Stopped(stopped) => stopped.nodes.iter().map(|(name, _)| name.clone()).collect(),
         ClusterState::New => Vec::new(),
     };
-    let field = if panel.action.logs_in_to.is_empty() { "node" } else { panel.action.logs_in_to };
-    let is_for_all = matches!(requests::operation(panel), Some(Operation::Cluster(operation)) if operation.is_for_all_nodes());
-    let named = panel.form.list(field);
-    (if is_for_all { members.clone() } else { named }, members)
+    let is_for_all = matches!(operation, Operation::Cluster(operation) if operation.is_for_all_nodes());
+    (if is_for_all { members.clone() } else { panel.nodes() }, members)
 }
 
 /// The result of a job: its original view with a success message, or its form with the errors.
@@ -348,7 +317,7 @@ pub async fn result(
             headers,
             Flash { is_good: true, command: ended.command, text, next: ended.panel.next_action() },
         );
-        return Redirect::to(&next(ended.view, &ended.panel).address()).into_response();
+        return Redirect::to(&ended.panel.next_address(&ended.view)).into_response();
     }
     let viewer = viewer_of(shared, user, headers, shown, &ended.view).await;
     let mut panel = prepare(shared, user, shown, viewer.language, ended.panel).await;

@@ -6,29 +6,34 @@ use admin::agent::Library;
 use admin::constraint::Editable;
 use admin::{AgentDirs, Force};
 use cib_model::resource::Resource;
+use operations::Operation;
 use serde_json::{Value, json};
+use snapshot::Snapshot;
+use web::actions::constraints::CONSTRAINT;
+use web::actions::fields::RESOURCE;
+use web::actions::resources::OPERATION;
+use web::actions::{Action, ParametersOf};
 use web::panel::Stage;
-use web::{Agent, ClusterState, Form, Panel, Parameter};
+use web::{Agent, Form, Panel, Parameter};
 
 use crate::auth::user::User;
 use crate::state::AppState;
-use crate::web_pages::actions::{PREVIEW_TIMEOUT, snapshot};
+use crate::web_pages::actions::{PREVIEW_TIMEOUT, running, snapshot};
 use crate::web_pages::live_state::Observed;
 use crate::worker::client::{self, Call};
-use crate::worker::operation::Operation;
 
 pub async fn load(shared: &AppState, user: &User, shown: &Observed, panel: &mut Panel) {
     let options = |parameters| Agent { parameters, ..Agent::default() };
-    match panel.action.name {
-        "constraint-update" => {
+    match panel.action.parameters() {
+        Some(ParametersOf::Constraint) => {
             panel.agent = constraint_options(shown, &panel.form)
                 .map(|all| options(all.into_iter().map(parameter).collect()));
         }
-        "op-add" | "op-update" => {
-            panel.agent = Some(options(operation_options(panel.action.name == "op-add")))
-        }
-        "property" => panel.names = properties(user).await,
-        _ => load_agent(shared, user, shown, panel).await,
+        Some(ParametersOf::NewOperation) => panel.agent = Some(options(operation_options(true))),
+        Some(ParametersOf::Operation) => panel.agent = Some(options(operation_options(false))),
+        Some(_) => load_agent(shared, user, shown, panel).await,
+        None if panel.action.lists_properties() => panel.names = properties(user).await,
+        None => {}
     }
 }
 
@@ -97,25 +102,31 @@ fn operation_options(is_new: bool) -> Vec<Parameter> {
 
 /// The options of the constraint that a form names.
 fn constraint_options(shown: &Observed, form: &Form) -> Option<Vec<Editable>> {
-    let ClusterState::Running(running) = &shown.scene else { return None };
-    admin::constraint::editable(&running.cib, form.text("constraint"))
+    admin::constraint::editable(&running(shown)?.cib, form.text(CONSTRAINT.name))
 }
 
-/// The present options of the constraint or operation, or parameters of the resource, that a form names.
-pub fn current(shown: &Observed, form: &Form) -> Vec<(String, String)> {
-    if let Some(options) = constraint_options(shown, form) {
-        return options.into_iter().map(|option| (option.name.into(), option.value)).collect();
+/// The present values of the parameters that a form edits.
+pub fn current(shown: &Observed, action: &Action, form: &Form) -> Vec<(String, String)> {
+    let Some(running) = running(shown) else { return Vec::new() };
+    match action.parameters() {
+        Some(ParametersOf::Constraint) => {
+            let options = constraint_options(shown, form).unwrap_or_default();
+            options.into_iter().map(|option| (option.name.into(), option.value)).collect()
+        }
+        Some(ParametersOf::Operation) => {
+            let all = Resource::all(&running.cib).flat_map(Resource::operations);
+            let named = all.filter(|one| one.id() == form.text(OPERATION.name));
+            named.flat_map(|one| one.properties()).map(|(name, value)| (name.into(), value.into())).collect()
+        }
+        Some(ParametersOf::Resource | ParametersOf::Device) => {
+            parameters(&running.snapshot, form.text(RESOURCE.name))
+        }
+        _ => Vec::new(),
     }
-    if form.text("do").starts_with("op-")
-        && let ClusterState::Running(running) = &shown.scene
-    {
-        let all = Resource::all(&running.cib).flat_map(Resource::operations);
-        let options = all.filter(|one| one.id() == form.text("operation")).flat_map(|one| one.properties());
-        return options.map(|(name, value)| (name.into(), value.into())).collect();
-    }
-    let Some(snapshot) = snapshot(shown) else { return Vec::new() };
-    let mut options =
-        snapshot.resource(form.text("resource")).map(|one| one.options.clone()).unwrap_or_default();
+}
+
+fn parameters(snapshot: &Snapshot, id: &str) -> Vec<(String, String)> {
+    let mut options = snapshot.resource(id).map(|one| one.options.clone()).unwrap_or_default();
     // The form recognizes the other secrets by itself.
     for (name, value) in options.iter_mut().filter(|(name, _)| snapshot.secrets.private.contains(name)) {
         *value = snapshot.secrets.shown(name, value).into();

@@ -171,7 +171,7 @@ mod tests {
     }
 
     fn command() -> Command {
-        Command { words: vec!["x".into()], ..Command::default() }
+        web::actions::cluster::START_ALL.command(&Form::default()).unwrap()
     }
 
     fn begun(jobs: &Jobs, owner: &User, id: &str) -> Option<()> {

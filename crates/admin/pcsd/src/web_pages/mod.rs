@@ -9,5 +9,3 @@ pub mod jobs;
 pub mod live_state;
 pub mod pages;
 pub mod permits;
-pub mod requests;
-mod virtual_ip;

@@ -95,15 +95,11 @@ async fn show(
     fetch_remote_state(&shared, &user, &view).await;
     let viewer = viewer_of(&shared, &user, &headers, &shown, &view).await;
     let draft = if view == View::Permissions { permits::open(&query, &viewer) } else { None };
-    let action = viewer
-        .rights
-        .action(super::virtual_ip::action_name(&shown, &query, viewer.rights))
-        .filter(|action| viewer.rights.permit(action));
-    let panel = match action {
+    let running = actions::running(&shown);
+    let panel = match viewer.rights.linked_action(&query, running) {
         Some(action) => {
-            let current = form_data::current(&shown, &query);
-            let mut panel = Panel::open(action, query, current);
-            super::virtual_ip::fill_in(&shown, &mut panel);
+            let current = form_data::current(&shown, action, &query);
+            let panel = Panel::open(action, query, current, running);
             Some(actions::prepare(&shared, &user, &shown, viewer.language, panel).await)
         }
         None => None,

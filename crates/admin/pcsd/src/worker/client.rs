@@ -5,11 +5,11 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use admin::{Code, Force};
+use operations::Operation;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 
-use super::operation::Operation;
 use super::protocol::{GROUPS_VARIABLE, Line, Message, OPTION, Request};
 use crate::auth::access;
 use crate::auth::user::User;

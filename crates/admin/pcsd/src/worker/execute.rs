@@ -14,16 +14,16 @@ use admin::{Env, Error, ForceFlag, Report, Wait, defaults, node, property, repor
 use base::FenceAction;
 use cib_model::Pairs;
 use cib_model::resource::Resource;
+use operations::{
+    AclOperation, ClusterOperation, ConstraintOperation, Daemon, LocalOperation, NodeOperation, Operation,
+    ResourceOperation, SetKind,
+};
 use pacemaker_client::Place;
 use procedures::maintenance::{self, DRAIN_TIMEOUT_S, Drain};
 use procedures::protect::survey::Survey;
 use procedures::protect::{self, Plan};
 use serde_json::{Value, json};
 
-use super::operation::{
-    AclOperation, ClusterOperation, ConstraintOperation, Daemon, LocalOperation, NodeOperation, Operation,
-    ResourceOperation, SetKind,
-};
 use crate::node::local::CIB;
 
 /// How long to wait for nodes to start.

@@ -4,14 +4,12 @@
 //! that blocks or crashes therefore cannot affect the daemon, and can be killed at its time limit. The request goes to the
 //! worker's standard input, which keeps secrets out of the process list. Reports come back as JSON lines while it runs.
 //!
-//! The daemon uses [`client`], [`operation`] and [`protocol`]. The other modules run in the worker.
+//! The daemon uses [`client`] and [`protocol`]. The other modules run in the worker.
 
 pub mod client;
 mod entities;
 mod execute;
-pub mod operation;
 mod preview;
-mod privilege;
 pub mod process;
 mod progress;
 pub mod protocol;

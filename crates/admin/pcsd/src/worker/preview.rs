@@ -4,13 +4,12 @@ use admin::fence_lint;
 use admin::store::{MemoryStore, Store, StoreError};
 use admin::{Env, Error, reports, resource};
 use base::iso8601::Zone;
+use operations::{NodeOperation, Operation, Preview, ResourceOperation};
 use pacemaker_client::Place;
 use simulate::what_if::{self, Outlook, Scenario, Trial, live_quorum};
 use xml::Document;
 
 use super::execute;
-use super::operation::{NodeOperation, Operation, ResourceOperation};
-use super::protocol::Preview;
 
 reports! {
     enum PreviewReport {
@@ -107,10 +106,10 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
 #[cfg(test)]
 mod tests {
     use admin::Paths;
+    use operations::ClusterOperation;
     use simulate::what_if::Kind;
 
     use super::*;
-    use crate::worker::operation::{ClusterOperation, NodeOperation};
 
     const CIB: &str = "<cib validate-with='pacemaker-3.9' crm_feature_set='3.16.1' admin_epoch='0' epoch='1' num_updates='0' \
         have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\

@@ -1,11 +1,11 @@
 //! The messages between the daemon and a worker.
 
 use admin::{Code, Force, ForceFlag, Severity};
+use operations::{Operation, Preview};
+use privileges::Privilege;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use web::{Language, Progress};
-
-use super::operation::Operation;
 
 /// The option that makes `pcsd` a worker.
 pub const OPTION: &str = "worker";
@@ -37,6 +37,25 @@ pub enum Request {
     LogPage(LogPage),
 }
 
+impl Request {
+    /// The worker checks these itself, whichever entrance the request came through.
+    pub fn privileges(&self) -> Vec<Privilege> {
+        vec![match self {
+            Request::Run(operation, _) => return operation.privileges(),
+            // The API knows the privileges of its calls.
+            Request::Call(_) => Privilege::Forward,
+            Request::PlanProtection(_) | Request::PlanVirtualIp(_) => Privilege::ChangeMembership,
+            Request::Metrics => Privilege::ReadMetrics,
+            // A preview changes only a copy of the CIB.
+            Request::Preview(..)
+            | Request::ClusterState
+            | Request::LogPage(_)
+            | Request::NodeStatus { .. }
+            | Request::PacemakerNodeStatus => Privilege::View,
+        }]
+    }
+}
+
 /// A view that needs the whole event log.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct LogPage {
@@ -44,13 +63,6 @@ pub struct LogPage {
     pub rights: web::Rights,
     pub language: Language,
     pub port: u16,
-}
-
-/// What to simulate on a copy of the CIB.
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Preview {
-    Operation(Operation),
-    NodeLoss(String),
 }
 
 /// The part of `/remote/status` that comes from the cluster.

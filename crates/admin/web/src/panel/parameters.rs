@@ -6,6 +6,8 @@ use serde::Deserialize;
 use snapshot::{NodeKind, Snapshot};
 
 use super::{Panel, choice, value_of};
+use crate::actions::fields::AGENT;
+use crate::actions::{PARAMETER_PREFIX, ParametersOf};
 use crate::{Language, translate};
 
 const HOST_LIST: &str = "pcmk_host_list";
@@ -105,7 +107,7 @@ impl Parameter {
 }
 
 fn parameter(l: Language, panel: &Panel, parameter: &Parameter) -> Markup {
-    let name = format!("o_{}", parameter.name);
+    let name = format!("{PARAMETER_PREFIX}{}", parameter.name);
     let own = value_of(&panel.current, &parameter.name).unwrap_or_default();
     let own = base::shown_value(&parameter.name, own);
     let given = if panel.form.contains(&name) { panel.form.text(&name) } else { &own };
@@ -141,7 +143,7 @@ fn device_parameter(l: Language, panel: &Panel, name: &str) -> Option<(usize, &'
 
 /// The targets of a new fence device, as check boxes.
 fn targets(l: Language, panel: &Panel, snapshot: &Snapshot) -> Markup {
-    let field = format!("o_{HOST_LIST}");
+    let field = format!("{PARAMETER_PREFIX}{HOST_LIST}");
     let chosen = panel.form.list(&field);
     html! {
         fieldset {
@@ -161,11 +163,13 @@ fn targets(l: Language, panel: &Panel, snapshot: &Snapshot) -> Markup {
 pub(super) fn render(l: Language, panel: &Panel, snapshot: Option<&Snapshot>) -> Markup {
     let Some(agent) = &panel.agent else { return html! {} };
     let is_set = |one: &Parameter| {
-        value_of(&panel.current, &one.name).is_some() || panel.form.has(&format!("o_{}", one.name))
+        value_of(&panel.current, &one.name).is_some()
+            || panel.form.has(&format!("{PARAMETER_PREFIX}{}", one.name))
     };
     let position = |one: &Parameter| device_parameter(l, panel, &one.name).map(|(position, _)| position);
     let is_timing = |one: &Parameter| {
-        panel.action.name.starts_with("op-") && matches!(one.name.as_str(), "interval" | "timeout")
+        matches!(panel.action.parameters(), Some(ParametersOf::NewOperation | ParametersOf::Operation))
+            && matches!(one.name.as_str(), "interval" | "timeout")
     };
     let shown = agent.parameters.iter().filter(|one| !one.deprecated || is_set(one));
     let (mut first, more): (Vec<&Parameter>, Vec<&Parameter>) =
@@ -173,7 +177,7 @@ pub(super) fn render(l: Language, panel: &Panel, snapshot: Option<&Snapshot>) ->
     first.sort_by_key(|one| position(one).unwrap_or(usize::MAX));
     let search = l.say("Search parameters", "Buscar parámetros");
     html! {
-        @if panel.action.creates() { input type="hidden" name="asked" value=(panel.form.text("agent")); }
+        @if panel.action.creates() { input type="hidden" name="asked" value=(panel.form.text(AGENT.name)); }
         @if let Some(text) = &agent.shortdesc { p.soft { (text) } }
         @for one in first {
             @match snapshot {

@@ -3,6 +3,11 @@
 use maud::{Markup, html};
 use snapshot::Snapshot;
 
+use crate::actions::acls::{
+    ACL_DISABLE, ACL_ENABLE, GROUP_CREATE, GROUP_REMOVE, PERMISSION_ADD, PERMISSION_DELETE, PERMISSION_ID,
+    ROLE, ROLE_ASSIGN, ROLE_CREATE, ROLE_DELETE, USER, USER_CREATE, USER_REMOVE,
+};
+use crate::actions::fields::NAME;
 use crate::components::{act, pill, tabs};
 use crate::phrases::Tone;
 use crate::{View, Viewer};
@@ -17,8 +22,8 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     html! {
         div.title {
             h1 { (l.say("Access control lists", "Listas de control de acceso")) } (pill(tone, text))
-            (act(viewer, view, if access.is_enabled { "acl-disable" } else { "acl-enable" }, &[]))
-            (act(viewer, view, "role-create", &[]))
+            (act(viewer, view, if access.is_enabled { &ACL_DISABLE } else { &ACL_ENABLE }, &[]))
+            (act(viewer, view, &ROLE_CREATE, &[]))
         }
         (tabs(viewer, view))
         p.soft {
@@ -32,17 +37,17 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                 h2 { (role.id) } p.soft { (role.description) }
                 ul.rows {
                     @for one in &role.permissions {
-                        li { span { strong { (one.kind) } " " code { (one.about) } } (act(viewer, view, "permission-delete", &[("permission-id", &one.id)])) }
+                        li { span { strong { (one.kind) } " " code { (one.about) } } (act(viewer, view, &PERMISSION_DELETE, &[(PERMISSION_ID, &one.id)])) }
                     }
                     @for user in &role.users {
-                        li { span { (l.say("user ", "usuario ")) strong { (user) } } (act(viewer, view, "user-remove", &[("role", &role.id), ("user", user)])) }
+                        li { span { (l.say("user ", "usuario ")) strong { (user) } } (act(viewer, view, &USER_REMOVE, &[(ROLE, &role.id), (USER, user)])) }
                     }
                     @for group in &role.groups {
-                        li { span { (l.say("group ", "grupo ")) strong { (group) } } (act(viewer, view, "group-remove", &[("role", &role.id), ("name", group)])) }
+                        li { span { (l.say("group ", "grupo ")) strong { (group) } } (act(viewer, view, &GROUP_REMOVE, &[(ROLE, &role.id), (NAME, group)])) }
                     }
                 }
                 div.acts {
-                    @for name in ["permission-add", "user-create", "group-create", "assign", "role-delete"] { (act(viewer, view, name, &[("role", &role.id)])) }
+                    @for action in [&PERMISSION_ADD, &USER_CREATE, &GROUP_CREATE, &ROLE_ASSIGN, &ROLE_DELETE] { (act(viewer, view, action, &[(ROLE, &role.id)])) }
                 }
             }
         }

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::unavailable;
+use crate::actions::cluster::{CHECKPOINT, RESTORE};
 use crate::components::{act_named, link, pager, select, tabs, time};
 use crate::language::say;
 use crate::revisions::Line;
@@ -24,7 +25,7 @@ fn restore(revision: &Revision, viewer: &Viewer) -> Markup {
     // The form opens above the difference that restoring would make.
     let (view, text) =
         (View::Diff(LIVE.into(), revision.name.clone()), viewer.language.say("Restore", "Restaurar"));
-    html! { @if revision.name != LIVE { (act_named(viewer, &view, "restore", &[("checkpoint", &revision.name)], text)) } }
+    html! { @if revision.name != LIVE { (act_named(viewer, &view, &RESTORE, &[(CHECKPOINT, &revision.name)], text)) } }
 }
 
 pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Markup {

@@ -7,6 +7,12 @@ use maud::{Markup, html};
 use snapshot::{Constraint, Kind};
 
 use super::missing;
+use crate::actions::Action;
+use crate::actions::constraints::{
+    ADD_TICKET, AVOID, COLOCATE, COLOCATION_SET, CONSTRAINT, CONSTRAINT_DELETE, CONSTRAINT_UPDATE,
+    LOCATION_RULE, ORDER, ORDER_SET, PREFER, TICKET_SET,
+};
+use crate::actions::fields::RESOURCE;
 use crate::components::{
     act, act_named, filter_form, link, match_count, menu, pager, pill, places, resource_link, select,
     state_of,
@@ -89,13 +95,12 @@ pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Vie
 
 /// The menu that creates a constraint, for this resource or for any.
 pub(super) fn add_menu(resource: Option<&str>, view: &View, viewer: &Viewer) -> Markup {
-    let fields = resource.map(|id| ("resource", id));
-    let section =
-        |names: &[&str]| html! { @for name in names { (act(viewer, view, name, fields.as_slice())) } };
-    let sets: &[&str] = if resource.is_none() { &["together-set", "order-set", "ticket-set"] } else { &[] };
+    let fields = resource.map(|id| (RESOURCE, id));
+    let section = |actions: &[&Action]| html! { @for action in actions { (act(viewer, view, action, fields.as_slice())) } };
+    let sets: &[&Action] = if resource.is_none() { &[&COLOCATION_SET, &ORDER_SET, &TICKET_SET] } else { &[] };
     let sections = [
-        section(&["prefer", "avoid", "location-rule"]),
-        section(&["together", "after", "ticket"]),
+        section(&[&PREFER, &AVOID, &LOCATION_RULE]),
+        section(&[&COLOCATE, &ORDER, &ADD_TICKET]),
         section(sets),
     ];
     menu(viewer.language.say("Add constraint", "Añadir restricción"), &sections)
@@ -134,10 +139,10 @@ fn description(l: Language, constraint: &Constraint) -> Markup {
 }
 
 fn buttons(constraint: &Constraint, view: &View, viewer: &Viewer) -> Markup {
-    let (l, fields) = (viewer.language, [("constraint", constraint.id.as_str())]);
+    let (l, fields) = (viewer.language, [(CONSTRAINT, constraint.id.as_str())]);
     html! {
-        (act_named(viewer, view, "constraint-update", &fields, l.say("Edit", "Editar")))
-        (act_named(viewer, view, "rule-delete", &fields, l.say("Delete", "Eliminar")))
+        (act_named(viewer, view, &CONSTRAINT_UPDATE, &fields, l.say("Edit", "Editar")))
+        (act_named(viewer, view, &CONSTRAINT_DELETE, &fields, l.say("Delete", "Eliminar")))
     }
 }
 

@@ -2,6 +2,9 @@
 
 use maud::{Markup, html};
 
+use crate::actions::cluster::{DISABLE_ALL, ENABLE_ALL};
+use crate::actions::fields::NODES;
+use crate::actions::nodes::AUTHENTICATE;
 use crate::components::{act, pill, tabs};
 use crate::phrases::Tone;
 use crate::{Daemon, Language, View, Viewer};
@@ -17,7 +20,7 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
         viewer.watchdogs.iter().any(|node| !node.is_known || node.daemons.iter().any(matches))
     };
     html! {
-        div.title { h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, "auth", &[("nodes", &names.join(" "))])) }
+        div.title { h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, &AUTHENTICATE, &[(NODES, &names.join(" "))])) }
         (tabs(viewer, view))
         p.soft { (l.say("The status is polled from each node every few seconds.", "El estado se consulta a cada nodo cada pocos segundos.")) }
         div.columns {
@@ -32,8 +35,8 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
             }
         }
         div.acts {
-            @if any_is(false) { (act(viewer, view, "enable-all", &[])) }
-            @if any_is(true) { (act(viewer, view, "disable-all", &[])) }
+            @if any_is(false) { (act(viewer, view, &ENABLE_ALL, &[])) }
+            @if any_is(true) { (act(viewer, view, &DISABLE_ALL, &[])) }
         }
         @if names.is_empty() { p.soft { (l.say("No node has responded.", "Ningún nodo ha respondido.")) } }
     }

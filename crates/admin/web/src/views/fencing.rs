@@ -4,6 +4,9 @@ use maud::{Markup, html};
 use snapshot::{Event, EventKind, NodeState, Snapshot};
 
 use super::resource::common_actions;
+use crate::actions::cluster::SET_PROPERTY;
+use crate::actions::fencing::{DEVICE_CREATE, LEVEL, LEVEL_ADD, LEVEL_REMOVE, PROTECT};
+use crate::actions::fields::{NAME, NODE, VALUE};
 use crate::advice::fix;
 use crate::components::{act, act_named, event_list, link, places, state_in, tabs};
 use crate::translate::Translate;
@@ -20,10 +23,10 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         .collect();
     let is_off = snapshot.is_fencing_off;
     let switch = |value, text| {
-        act_named(viewer, view, "property", &[("name", "stonith-enabled"), ("value", value)], text)
+        act_named(viewer, view, &SET_PROPERTY, &[(NAME, "stonith-enabled"), (VALUE, value)], text)
     };
     html! {
-        div.title { h1 { "Fencing" } div.acts { (act(viewer, view, "protect", &[])) (act(viewer, view, "device-create", &[])) } }
+        div.title { h1 { "Fencing" } div.acts { (act(viewer, view, &PROTECT, &[])) (act(viewer, view, &DEVICE_CREATE, &[])) } }
         (tabs(viewer, view))
         p.soft {
             (l.say(
@@ -64,14 +67,14 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                 @for level in &snapshot.levels {
                     li {
                         span { strong { (level.target) } " " (level.index) ": " (level.devices.join(" + ")) }
-                        (act(viewer, view, "level-remove", &[("node", &level.target), ("level", &level.index)]))
+                        (act(viewer, view, &LEVEL_REMOVE, &[(NODE, &level.target), (LEVEL, &level.index)]))
                     }
                 }
             }
             @if snapshot.levels.is_empty() {
                 p.soft { (l.say("Without levels, the cluster tries every device that can fence the node.", "Sin niveles, el clúster prueba todos los dispositivos que pueden hacer fencing del nodo.")) }
             }
-            div.acts { (act(viewer, view, "level-add", &[])) }
+            div.acts { (act(viewer, view, &LEVEL_ADD, &[])) }
         }
         section.panel { h2 { (l.say("Fencing history", "Historial de fencing")) } (event_list(viewer, &events)) }
     }

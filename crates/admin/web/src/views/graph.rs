@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 
+use crate::actions::resources::CREATE;
 use crate::components::{act, filter_form, match_count, tabs};
 use crate::graph::{self, Graph, Part, subtree};
 use crate::{Filter, Running, View, Viewer};
@@ -17,7 +18,7 @@ pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &V
     let (connected, single): (Vec<_>, Vec<_>) = parts.into_iter().partition(Part::has_edges);
     let drawings = |parts: &[Part<'_>]| html! { div.drawings { @for part in parts { (graph::render(l, running, part, &filter.text)) } } };
     html! {
-        div.title { h1 { (l.say("Resources", "Recursos")) } (act(viewer, view, "create", &[])) }
+        div.title { h1 { (l.say("Resources", "Recursos")) } (act(viewer, view, &CREATE, &[])) }
         (tabs(viewer, view))
         section.panel {
             div.tools { (filter_form(l, view, filter, html! {})) (match_count(l, shown, all)) }

@@ -4,6 +4,13 @@ use maud::{Markup, html};
 use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot};
 
 use super::missing;
+use crate::actions::cluster::{START_ALL, STOP_ALL};
+use crate::actions::fencing::{CONFIRM_FENCING, FENCE, FENCE_TEST};
+use crate::actions::fields::NODE;
+use crate::actions::nodes::{
+    MAINTENANCE, NODE_ADD, NODE_ATTRIBUTE, NODE_REMOVE, NODE_START, NODE_STOP, NODE_UTILIZATION,
+    SIMULATE_FAILURE, STANDBY, STANDBY_ANYWAY, UNMAINTENANCE, UNSTANDBY, UNSTANDBY_ANYWAY,
+};
 use crate::components::{
     act, checks, folded_rows, link, menu, pairs, pill, recent_events, resource_link, state_in, tabs,
 };
@@ -59,7 +66,7 @@ pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup 
     let l = viewer.language;
     let (votes, count) = (l.say("Votes", "Votos"), l.say("Resources", "Recursos"));
     html! {
-        div.title { h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, "node-add", &[])) }
+        div.title { h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, &NODE_ADD, &[])) }
         (tabs(viewer, view))
         section.panel {
             table {
@@ -77,7 +84,7 @@ pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup 
                         td.number data-label=(votes) { @if let Some(votes) = node.votes { (votes) } }
                         td.number data-label=(count) { (resources(snapshot, node).len()) }
                         td.buttons {
-                            @if node.bundle.is_none() { (act(viewer, view, if node.is_standby { "unstandby" } else { "standby" }, &[("node", &node.name)])) }
+                            @if node.bundle.is_none() { (act(viewer, view, if node.is_standby { &UNSTANDBY } else { &STANDBY }, &[(NODE, &node.name)])) }
                             (log_button(node, viewer))
                         }
                     }
@@ -85,27 +92,27 @@ pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup 
             }
         }
         div.acts {
-            @if snapshot.nodes.iter().any(|node| node.kind == NodeKind::Member && !node.state.is_there()) { (act(viewer, view, "start-all", &[])) }
-            (act(viewer, view, "stop-all", &[]))
+            @if snapshot.nodes.iter().any(|node| node.kind == NodeKind::Member && !node.state.is_there()) { (act(viewer, view, &START_ALL, &[])) }
+            (act(viewer, view, &STOP_ALL, &[]))
         }
     }
 }
 
 fn actions(node: &Node, view: &View, viewer: &Viewer) -> Markup {
-    let act = |action: &str| act(viewer, view, action, &[("node", &node.name)]);
+    let act = |action| act(viewer, view, action, &[(NODE, &node.name)]);
     // Other nodes do not run Corosync; their connection resource starts and stops them.
     let is_member = node.kind == NodeKind::Member;
     let more = [
-        html! { (act("attribute")) (act("utilization")) },
-        html! { (act("fence")) (act("fence-test")) @if node.state == NodeState::Lost { (act("confirm")) } },
-        html! { @if is_member { (act("node-remove")) } },
+        html! { (act(&NODE_ATTRIBUTE)) (act(&NODE_UTILIZATION)) },
+        html! { (act(&FENCE)) (act(&FENCE_TEST)) @if node.state == NodeState::Lost { (act(&CONFIRM_FENCING)) } },
+        html! { @if is_member { (act(&NODE_REMOVE)) } },
     ];
     html! {
-        (act(if node.is_standby { "unstandby" } else { "standby" }))
-        (act(if node.is_standby { "unstandby-anyway" } else { "standby-anyway" }))
-        (act(if node.is_maintenance { "unmaintenance" } else { "maintenance" }))
-        @if is_member { (act(if node.state.is_there() { "node-stop" } else { "node-start" })) }
-        @if node.state.is_there() { (act("down")) }
+        (act(if node.is_standby { &UNSTANDBY } else { &STANDBY }))
+        (act(if node.is_standby { &UNSTANDBY_ANYWAY } else { &STANDBY_ANYWAY }))
+        (act(if node.is_maintenance { &UNMAINTENANCE } else { &MAINTENANCE }))
+        @if is_member { (act(if node.state.is_there() { &NODE_STOP } else { &NODE_START })) }
+        @if node.state.is_there() { (act(&SIMULATE_FAILURE)) }
         (log_button(node, viewer))
         (menu(viewer.language.say("More", "Más"), &more))
     }

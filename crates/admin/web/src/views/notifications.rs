@@ -4,6 +4,9 @@ use event_log::notification::{Channel, Target};
 use maud::{Markup, html};
 use snapshot::Snapshot;
 
+use crate::actions::notifications::{
+    NOTIFY_CHAT, NOTIFY_MAIL, NOTIFY_REMOVE, NOTIFY_SCRIPT, NOTIFY_TEST, NOTIFY_WEBHOOK,
+};
 use crate::components::{act, act_on, pill, tabs, time};
 use crate::phrases::Tone;
 use crate::{View, Viewer};
@@ -11,16 +14,13 @@ use crate::{View, Viewer};
 pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let channels = [
+        (&NOTIFY_MAIL, l.say("Through an SMTP server or sendmail.", "Mediante un servidor SMTP o sendmail.")),
         (
-            "notify-mail",
-            l.say("Through an SMTP server or sendmail.", "Mediante un servidor SMTP o sendmail."),
-        ),
-        (
-            "notify-chat",
+            &NOTIFY_CHAT,
             l.say("Text for Slack and compatible chats.", "Texto para Slack y chats compatibles."),
         ),
-        ("notify-webhook", l.say("The incident as JSON.", "El incidente en JSON.")),
-        ("notify-script", l.say("For any other system.", "Para cualquier otro sistema.")),
+        (&NOTIFY_WEBHOOK, l.say("The incident as JSON.", "El incidente en JSON.")),
+        (&NOTIFY_SCRIPT, l.say("For any other system.", "Para cualquier otro sistema.")),
     ];
     html! {
         div.title { h1 { (l.say("Notifications", "Notificaciones")) } }
@@ -64,7 +64,7 @@ fn row(snapshot: &Snapshot, target: &Target, view: &View, viewer: &Viewer) -> Ma
                     }
                 }
             }
-            div.acts { (act_on(viewer, view, "notify-test", &target.id)) (act_on(viewer, view, "notify-remove", &target.id)) }
+            div.acts { (act_on(viewer, view, &NOTIFY_TEST, &target.id)) (act_on(viewer, view, &NOTIFY_REMOVE, &target.id)) }
         }
     }
 }

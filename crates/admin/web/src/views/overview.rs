@@ -3,6 +3,9 @@
 use maud::{Markup, html};
 use snapshot::{EventKind, Severity, Snapshot, Topic};
 
+use crate::actions::fields::{AGENT, ID};
+use crate::actions::resources::CREATE;
+use crate::actions::virtual_ip::VIP_ADD;
 use crate::advice::{fix, remedies};
 use crate::components::{act, act_named, agent_errors, link, recent_events, time};
 use crate::language::say;
@@ -88,11 +91,11 @@ fn first_steps(view: &View, viewer: &Viewer) -> Markup {
             )) }
             div.acts {
                 // The guided form needs more permissions than the generic one.
-                @let guided = act(viewer, view, "vip", &[]);
+                @let guided = act(viewer, view, &VIP_ADD, &[]);
                 @if guided.0.is_empty() {
-                    (act_named(viewer, view, "create", &[("agent", "ocf:heartbeat:IPaddr2"), ("id", "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
+                    (act_named(viewer, view, &CREATE, &[(AGENT, "ocf:heartbeat:IPaddr2"), (ID, "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
                 } @else { (guided) }
-                (act(viewer, view, "create", &[]))
+                (act(viewer, view, &CREATE, &[]))
             }
         }
     }

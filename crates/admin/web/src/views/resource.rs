@@ -10,6 +10,13 @@ use simulate::why::{self, Answer};
 use snapshot::{Collection, Event, EventKind, Resource, Snapshot};
 
 use super::{constraints, missing};
+use crate::actions::fencing::{DEVICE_DELETE, DEVICE_TEST, DEVICE_UPDATE};
+use crate::actions::fields::RESOURCE;
+use crate::actions::resources::{
+    ADD_TO_GROUP, AFTER, BAN, BEFORE, CLEANUP, CLEAR, CLONE, DELETE, DISABLE, ENABLE, GROUP, MANAGE,
+    MEMBER_DOWN, MEMBER_UP, META, MOVE, OP_ADD, OP_DELETE, OP_UPDATE, OPERATION, PROMOTABLE, REFRESH,
+    RESOURCE_UTILIZATION, RESTART, UNCLONE, UNGROUP, UNMANAGE, UPDATE,
+};
 use crate::advice::fix;
 use crate::components::{
     act, act_named, act_on, agent_errors, link, menu, pairs, pill, places, problem, recent_events,
@@ -112,7 +119,7 @@ fn members(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
         _ => l.say("Members", "Miembros"),
     };
     let shift = |action, member: &Resource, side, neighbour: &Resource| {
-        act(viewer, view, action, &[("resource", &member.id), ("group", &resource.id), (side, &neighbour.id)])
+        act(viewer, view, action, &[(RESOURCE, &member.id), (GROUP, &resource.id), (side, &neighbour.id)])
     };
     html! {
         @if !all.is_empty() {
@@ -121,8 +128,8 @@ fn members(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
                 li {
                     span { (resource_link(&member.id)) " " (state_of(l, member)) }
                     span.buttons {
-                        @if let Some(previous) = all[..at].last() { (shift("member-up", member, "before", previous)) }
-                        @if let Some(next) = all.get(at + 1) { (shift("member-down", member, "after", next)) }
+                        @if let Some(previous) = all[..at].last() { (shift(&MEMBER_UP, member, BEFORE, previous)) }
+                        @if let Some(next) = all.get(at + 1) { (shift(&MEMBER_DOWN, member, AFTER, next)) }
                     }
                 }
             } }
@@ -152,7 +159,7 @@ fn operations(running: &Running, resource: &Resource, view: &View, viewer: &View
         section.panel #operations {
             div.title {
                 h2 { (l.say("Operations", "Operaciones")) }
-                @if configured.is_some() && !resource.is_fence_device { (act_on(viewer, view, "op-add", &resource.id)) }
+                @if configured.is_some() && !resource.is_fence_device { (act_on(viewer, view, &OP_ADD, &resource.id)) }
             }
             ul.rows {
                 @for one in &own {
@@ -160,8 +167,8 @@ fn operations(running: &Running, resource: &Resource, view: &View, viewer: &View
                     li {
                         (text(one.name(), &[one.properties(), vec![level]].concat()))
                         span.buttons {
-                            (act_named(viewer, view, "op-update", &[("operation", one.id())], l.say("Edit", "Editar")))
-                            (act_named(viewer, view, "op-delete", &[("operation", one.id())], l.say("Delete", "Eliminar")))
+                            (act_named(viewer, view, &OP_UPDATE, &[(OPERATION, one.id())], l.say("Edit", "Editar")))
+                            (act_named(viewer, view, &OP_DELETE, &[(OPERATION, one.id())], l.say("Delete", "Eliminar")))
                         }
                     }
                 }
@@ -200,45 +207,45 @@ fn since(viewer: &Viewer, resource: &Resource, events: &[&Event]) -> Markup {
 
 /// The actions that both the resource's page and its row in a list offer.
 pub(super) fn common_actions(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
-    let own = |name: &str| act_on(viewer, view, name, &resource.id);
+    let own = |action| act_on(viewer, view, action, &resource.id);
     html! {
         @if resource.is_fence_device {
-            (own("device-update")) (own(if resource.is_disabled { "enable" } else { "device-test" }))
+            (own(&DEVICE_UPDATE)) (own(if resource.is_disabled { &ENABLE } else { &DEVICE_TEST }))
         } @else {
-            @if !resource.is_disabled && !resource.places.is_empty() { (own("move")) (own("restart")) }
-            (own(if resource.is_disabled { "enable" } else { "disable" }))
-            @if resource.collection == Collection::None { (own("update")) }
+            @if !resource.is_disabled && !resource.places.is_empty() { (own(&MOVE)) (own(&RESTART)) }
+            (own(if resource.is_disabled { &ENABLE } else { &DISABLE }))
+            @if resource.collection == Collection::None { (own(&UPDATE)) }
         }
-        @if subtree(resource).iter().any(|one| !one.failures.is_empty()) { (own("cleanup")) }
+        @if subtree(resource).iter().any(|one| !one.failures.is_empty()) { (own(&CLEANUP)) }
     }
 }
 
 fn actions(resource: &Resource, parent: Option<&Resource>, view: &View, viewer: &Viewer) -> Markup {
     let id = resource.id.as_str();
-    let own = |name: &str| act_on(viewer, view, name, id);
+    let own = |action| act_on(viewer, view, action, id);
     let is_primitive = resource.collection == Collection::None;
     let structure = match (resource.collection, parent) {
-        (Collection::Clone | Collection::Promotable, _) => own("unclone"),
+        (Collection::Clone | Collection::Promotable, _) => own(&UNCLONE),
         (Collection::None | Collection::Group, None) => {
-            html! { @if is_primitive { (own("group")) } (own("clone")) (own("promotable")) }
+            html! { @if is_primitive { (own(&ADD_TO_GROUP)) } (own(&CLONE)) (own(&PROMOTABLE)) }
         }
         (_, Some(group)) if group.collection == Collection::Group => {
-            act(viewer, view, "ungroup", &[("resource", id), ("group", &group.id)])
+            act(viewer, view, &UNGROUP, &[(RESOURCE, id), (GROUP, &group.id)])
         }
         _ => html! {},
     };
     let more = if resource.is_fence_device {
         vec![
-            html! { @if !resource.is_disabled { (own("disable")) } (own("refresh")) (own("meta")) },
-            own("device-delete"),
+            html! { @if !resource.is_disabled { (own(&DISABLE)) } (own(&REFRESH)) (own(&META)) },
+            own(&DEVICE_DELETE),
         ]
     } else {
         vec![
-            html! { (own("ban")) (own("clear")) },
-            html! { (own(if resource.is_managed { "unmanage" } else { "manage" })) (own("refresh")) },
-            html! { (own("meta")) @if is_primitive { (own("demand")) } },
+            html! { (own(&BAN)) (own(&CLEAR)) },
+            html! { (own(if resource.is_managed { &UNMANAGE } else { &MANAGE })) (own(&REFRESH)) },
+            html! { (own(&META)) @if is_primitive { (own(&RESOURCE_UTILIZATION)) } },
             structure,
-            own("delete"),
+            own(&DELETE),
         ]
     };
     html! { (common_actions(resource, view, viewer)) (menu(viewer.language.say("More", "Más"), &more)) }

@@ -5,7 +5,9 @@ use maud::{Markup, html};
 use snapshot::{Collection, Resource, Snapshot, State};
 
 use super::resource::common_actions;
-use crate::actions::find;
+use crate::actions::Action;
+use crate::actions::resources::{CREATE, DELETE, DISABLE_MANY, ENABLE_MANY, MANAGE_MANY, UNMANAGE_MANY};
+use crate::actions::virtual_ip::VIP_ADD;
 use crate::components::{
     act, act_on, filter_form, match_count, node_select, pager, pill, places, resource_link, row_menu, select,
     state_of, tabs,
@@ -21,7 +23,7 @@ const UNFOLDED_MAX: usize = 20;
 /// The top-level resources on one page.
 const PAGE_SIZE: usize = 25;
 /// The actions for the selected rows.
-const BULK_ACTIONS: [&str; 4] = ["enable-many", "disable-many", "manage-many", "unmanage-many"];
+static BULK_ACTIONS: [&Action; 4] = [&ENABLE_MANY, &DISABLE_MANY, &MANAGE_MANY, &UNMANAGE_MANY];
 
 pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
@@ -36,8 +38,7 @@ pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: 
     if is_long {
         trees.sort_by_key(|rows| (!rows[0].0.is_in_trouble(), !needs_attention(rows[0].0)));
     }
-    let bulk: Vec<_> =
-        BULK_ACTIONS.into_iter().filter_map(find).filter(|action| viewer.rights.permit(action)).collect();
+    let bulk: Vec<_> = BULK_ACTIONS.into_iter().filter(|action| viewer.rights.permit(action)).collect();
     let all = services().flat_map(subtree).filter(|one| one.members.is_empty()).count();
     let states = [
         ("", l.say("All states", "Todos los estados")),
@@ -48,7 +49,7 @@ pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: 
     ];
     let controls = html! { (select("show", l.say("State", "Estado"), &filter.show, &states)) (node_select(l, filter, &snapshot.nodes)) };
     html! {
-        div.title { h1 { (l.say("Resources", "Recursos")) } div.acts { (act(viewer, view, "create", &[])) (act(viewer, view, "vip", &[])) } }
+        div.title { h1 { (l.say("Resources", "Recursos")) } div.acts { (act(viewer, view, &CREATE, &[])) (act(viewer, view, &VIP_ADD, &[])) } }
         (tabs(viewer, view))
         section.panel {
             div.tools { (filter_form(l, view, filter, controls)) (match_count(l, matching, all)) }
@@ -136,7 +137,7 @@ fn name_cell(l: Language, resource: &Resource, depth: usize, folded: usize, is_s
 
 fn cells(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let actions = [common_actions(resource, view, viewer), act_on(viewer, view, "delete", &resource.id)];
+    let actions = [common_actions(resource, view, viewer), act_on(viewer, view, &DELETE, &resource.id)];
     html! {
         td {
             (state_of(l, resource))

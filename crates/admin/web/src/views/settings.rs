@@ -5,6 +5,11 @@ use cib_model::ClusterOptions;
 use cib_model::properties::{self, PROPERTIES, Property, Use};
 use maud::{Markup, html};
 
+use crate::actions::Action;
+use crate::actions::cluster::{
+    DESTROY, OP_DEFAULT, RESOURCE_DEFAULT, SET_PROPERTY, STOP_ALL, UNSILENCE, WARNING,
+};
+use crate::actions::fields::{NAME, VALUE};
 use crate::components::{act, act_named, filter_form, masked, match_count, select, tabs};
 use crate::{Filter, Running, View, Viewer, translate};
 
@@ -110,7 +115,7 @@ pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &V
         html! { @if !own.is_empty() { section.panel { h2 { (title) } (table(&own, view, viewer)) } } }
     };
     html! {
-        div.title { h1 { (l.say("Settings", "Configuración")) } (act(viewer, view, "property", &[])) }
+        div.title { h1 { (l.say("Settings", "Configuración")) } (act(viewer, view, &SET_PROPERTY, &[])) }
         (tabs(viewer, view))
         div.tools { (filter_form(l, view, filter, select("show", l.say("Show", "Mostrar"), &filter.show, &choices))) (match_count(l, rows.len(), all)) }
         @if !viewer.rights.reads_whole_cib {
@@ -119,14 +124,14 @@ pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &V
         (properties(Section::Common, l.say("Common properties", "Propiedades habituales")))
         @if filter.text.is_empty() {
             div.columns {
-                (defaults("default", l.say("Resource defaults", "Valores predeterminados de los recursos"), &snapshot.resource_defaults, view, viewer))
-                (defaults("op-default", l.say("Operation defaults", "Valores predeterminados de las operaciones"), &snapshot.operation_defaults, view, viewer))
+                (defaults(&RESOURCE_DEFAULT, l.say("Resource defaults", "Valores predeterminados de los recursos"), &snapshot.resource_defaults, view, viewer))
+                (defaults(&OP_DEFAULT, l.say("Operation defaults", "Valores predeterminados de las operaciones"), &snapshot.operation_defaults, view, viewer))
             }
             @if !snapshot.silenced.is_empty() {
                 section.panel {
                     h2 { (l.say("Silenced warnings", "Avisos silenciados")) }
                     ul.rows { @for key in &snapshot.silenced {
-                        li { span { (translate::Translate::text(&key.code.about(), l)) " " code { (key) } } (act(viewer, view, "unsilence", &[("warning", &key.to_string())])) }
+                        li { span { (translate::Translate::text(&key.code.about(), l)) " " code { (key) } } (act(viewer, view, &UNSILENCE, &[(WARNING, &key.to_string())])) }
                     } }
                 }
             }
@@ -135,20 +140,14 @@ pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &V
         (properties(Section::Advanced, l.say("Advanced properties", "Propiedades avanzadas")))
         (properties(Section::Deprecated, l.say("Deprecated properties", "Propiedades obsoletas")))
         (properties(Section::ReadOnly, l.say("Properties set by the cluster", "Propiedades que define el clúster")))
-        div.acts { (act(viewer, view, "stop-all", &[])) (act(viewer, view, "destroy", &[])) }
+        div.acts { (act(viewer, view, &STOP_ALL, &[])) (act(viewer, view, &DESTROY, &[])) }
         p.soft { (l.say("CIB version: ", "Versión de la CIB: ")) (snapshot.version) }
     }
 }
 
-fn edit(action: &str, name: &str, value: &str, view: &View, viewer: &Viewer) -> Markup {
+fn edit(action: &Action, name: &str, value: &str, view: &View, viewer: &Viewer) -> Markup {
     let value = if base::shown_value(name, value) == value { value } else { "" };
-    act_named(
-        viewer,
-        view,
-        action,
-        &[("name", name), ("value", value)],
-        viewer.language.say("Edit", "Editar"),
-    )
+    act_named(viewer, view, action, &[(NAME, name), (VALUE, value)], viewer.language.say("Edit", "Editar"))
 }
 
 fn table(rows: &[&Row<'_>], view: &View, viewer: &Viewer) -> Markup {
@@ -166,14 +165,20 @@ fn table(rows: &[&Row<'_>], view: &View, viewer: &Viewer) -> Markup {
                     td data-label=(value) { @if row.is_set { mark { (masked(row.name, row.value)) } } @else { (row.value) } }
                     td.soft data-label=(default) { (row.default) }
                     td { (row.description) }
-                    td.buttons { @if row.section != Section::ReadOnly { (edit("property", row.name, row.value, view, viewer)) } }
+                    td.buttons { @if row.section != Section::ReadOnly { (edit(&SET_PROPERTY, row.name, row.value, view, viewer)) } }
                 }
             } }
         }
     }
 }
 
-fn defaults(action: &str, title: &str, pairs: &[(String, String)], view: &View, viewer: &Viewer) -> Markup {
+fn defaults(
+    action: &Action,
+    title: &str,
+    pairs: &[(String, String)],
+    view: &View,
+    viewer: &Viewer,
+) -> Markup {
     html! {
         section.panel {
             h2 { (title) }

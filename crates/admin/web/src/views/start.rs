@@ -2,8 +2,12 @@
 
 use maud::{Markup, html};
 
+use crate::actions::cluster::{SETUP, START_ALL};
+use crate::actions::fields::{NODE, NODES};
+use crate::actions::nodes::NODE_START;
+use crate::actions::virtual_ip::{HOSTS, VIP_SETUP};
 use crate::components::{act, act_named, link};
-use crate::{Filter, Form, Panel, Stopped, View, Viewer, actions, panel};
+use crate::{Filter, Form, Panel, Stopped, View, Viewer, panel};
 
 pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
@@ -21,7 +25,7 @@ pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup
         section.panel {
             h2 { (l.say("Start the cluster", "Iniciar el clúster")) }
             div.acts {
-                (act(viewer, view, "node-start", &[("node", &viewer.here)])) (act(viewer, view, "start-all", &[]))
+                (act(viewer, view, &NODE_START, &[(NODE, &viewer.here)])) (act(viewer, view, &START_ALL, &[]))
                 a.a href=(View::Daemons.address()) { (l.say("Cluster services", "Servicios del clúster")) }
                 @if viewer.rights.may_read_logs() {
                     a.a href=(View::Log(viewer.here.clone(), Filter::default()).address()) { (l.say("Log", "Registro")) }
@@ -42,9 +46,8 @@ pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup
 
 pub(crate) fn new(view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let setup = actions::find("vip-setup").filter(|action| viewer.rights.permit(action));
     let mut form = Form::default();
-    form.set("hosts", &viewer.here);
+    form.set(HOSTS.name, &viewer.here);
 
     html! {
         h1 { (l.say("This host is not part of a cluster", "Este equipo no forma parte de ningún clúster")) }
@@ -55,10 +58,10 @@ pub(crate) fn new(view: &View, viewer: &Viewer) -> Markup {
                     "Para crear uno, instale Relevo en todos los equipos y asigne al usuario hacluster la misma contraseña en todos.",
                 ))
             }
-            @if let Some(action) = setup { (panel::embedded(&Panel::new(action, form, Vec::new()), view, viewer)) }
+            @if viewer.rights.permit(&VIP_SETUP) { (panel::embedded(&Panel::new(&VIP_SETUP, form, Vec::new()), view, viewer)) }
         }
         div.acts {
-            (act_named(viewer, view, "setup", &[("nodes", &viewer.here)], l.say("Create an empty cluster", "Crear un clúster vacío")))
+            (act_named(viewer, view, &SETUP, &[(NODES, &viewer.here)], l.say("Create an empty cluster", "Crear un clúster vacío")))
         }
         p { (link(&View::Clusters, l.say("View other clusters", "Ver otros clústeres"))) }
     }

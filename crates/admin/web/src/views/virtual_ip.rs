@@ -4,6 +4,8 @@ use cib_model::vip::{self, VirtualIp};
 use maud::{Markup, html};
 use snapshot::{Node, NodeKind};
 
+use crate::actions::fields::{NODE, RESOURCE};
+use crate::actions::resources::MOVE;
 use crate::components::{act_named, checks, pill};
 use crate::phrases::{self, Tone};
 use crate::{Running, View, Viewer};
@@ -48,7 +50,7 @@ fn row(running: &Running, vip: &VirtualIp<'_>, node: &Node, view: &View, viewer:
                 (checks(l, node.checks.iter().filter(|it| vip.checks.iter().any(|own| own.resource.id() == it.id))))
             }
             @if is_usable && !is_holder && is_healthy {
-                (act_named(viewer, view, "move", &[("resource", id), ("node", &node.name)], l.say("Move here", "Mover aquí")))
+                (act_named(viewer, view, &MOVE, &[(RESOURCE, id), (NODE, &node.name)], l.say("Move here", "Mover aquí")))
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 
+use crate::actions::fencing::{SBD_DISABLE, SBD_ENABLE};
 use crate::components::{act, pill, tabs};
 use crate::phrases::Tone;
 use crate::{Language, View, Viewer, Watchdog};
@@ -32,7 +33,7 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
                 }
             }
             @if viewer.watchdogs.is_empty() { p.soft { (l.say("No node has responded.", "Ningún nodo ha respondido.")) } }
-            div.acts { (act(viewer, view, if is_on { "sbd-disable" } else { "sbd-enable" }, &[])) }
+            div.acts { (act(viewer, view, if is_on { &SBD_DISABLE } else { &SBD_ENABLE }, &[])) }
         }
     }
 }

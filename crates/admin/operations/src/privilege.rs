@@ -1,27 +1,8 @@
-//! The privileges that the requests to a worker use. The worker checks them itself, whichever entrance a request came through.
+//! The privileges that each operation uses.
 
 use privileges::Privilege;
 
-use super::operation::{ClusterOperation, LocalOperation, NodeOperation, Operation, ResourceOperation};
-use super::protocol::Request;
-
-impl Request {
-    pub fn privileges(&self) -> Vec<Privilege> {
-        vec![match self {
-            Request::Run(operation, _) => return operation.privileges(),
-            // The API knows the privileges of its calls.
-            Request::Call(_) => Privilege::Forward,
-            Request::PlanProtection(_) | Request::PlanVirtualIp(_) => Privilege::ChangeMembership,
-            Request::Metrics => Privilege::ReadMetrics,
-            // A preview changes only a copy of the CIB.
-            Request::Preview(..)
-            | Request::ClusterState
-            | Request::LogPage(_)
-            | Request::NodeStatus { .. }
-            | Request::PacemakerNodeStatus => Privilege::View,
-        }]
-    }
-}
+use crate::{ClusterOperation, LocalOperation, NodeOperation, Operation, ResourceOperation};
 
 impl Operation {
     pub fn privileges(&self) -> Vec<Privilege> {

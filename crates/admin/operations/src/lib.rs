@@ -1,5 +1,9 @@
-//! The operations that the web UI and the `/remote/` calls can ask of a worker.
+//! The operations that the web UI and the `/remote/` calls can ask of a worker of pcsd, which runs them.
 
+mod preview;
+mod privilege;
+
+pub use preview::Preview;
 use serde::{Deserialize, Serialize};
 
 /// Names and values. An empty value removes the name. The values may be secrets.
@@ -43,6 +47,16 @@ pub enum Operation {
 }
 
 impl Operation {
+    /// Whether it limits the time of each step itself, and must not be killed before it has undone a failed one.
+    pub fn is_stepwise(&self) -> bool {
+        use {ClusterOperation as C, NodeOperation as N};
+        matches!(
+            self,
+            Self::Cluster(C::Protect(_) | C::AddVirtualIp(_))
+                | Self::Node(_, N::TestFencing | N::Drain | N::UndoDrain)
+        )
+    }
+
     /// Whether it has no effect outside the CIB, so that it is safe to run on a copy.
     pub fn changes_only_cib(&self) -> bool {
         use {NodeOperation as N, ResourceOperation as R};

@@ -1,0 +1,196 @@
+//! The actions that set up, test and use fencing.
+
+use operations::{ClusterOperation as C, NodeOperation as N, Operation, ResourceOperation as R};
+use privileges::Privilege;
+
+use super::Argument::{Fixed, List, Named, NamedOptional, Parameters, Required};
+use super::fields::{AGENT, ID, NODE, RESOURCE};
+use super::nodes::on_node;
+use super::resources::on_resource;
+use super::{Action, Field, ParametersOf, Sequel};
+
+pub const LEVEL: &Field = &Field::new("level", ("Level", "Nivel")).preset("1");
+const DEVICES: &Field = &Field::new(
+    "devices",
+    ("Fence devices, all of which must succeed", "Dispositivos de fencing; todos deben tener éxito"),
+);
+const WATCHDOG: &Field = &Field::new(
+    "watchdog",
+    ("Watchdog device (default: /dev/watchdog)", "Dispositivo watchdog (predeterminado: /dev/watchdog)"),
+);
+const WITNESS: &Field = &Field::new(
+    "witness",
+    ("Witness host for a quorum device (optional)", "Host testigo para el dispositivo de quórum (opcional)"),
+);
+const DISK: &Field = &Field::new("disk", ("Shared disk (optional)", "Disco compartido (opcional)"));
+const SECONDS: &Field = &Field::new(
+    "seconds",
+    ("Watchdog timeout in seconds (default: 5)", "Timeout del watchdog en segundos (predeterminado: 5)"),
+);
+
+actions! {
+    pub static FENCE: Action = Action::new(
+        "fence",
+        ("Fence", "Hacer fencing"),
+        Privilege::Fence,
+        &[Fixed("pcs stonith fence"), Required(NODE)],
+        |form| on_node(form, N::Fence),
+    )
+    .about(NODE)
+    .note(
+        "The node's fence device reboots or isolates it, without a clean shutdown.",
+        "El dispositivo de fencing reinicia o aísla el nodo, sin un apagado ordenado.",
+    );
+
+    pub static FENCE_TEST: Action = Action::new(
+        "fence-test",
+        ("Test fencing", "Probar fencing"),
+        Privilege::Fence,
+        &[Fixed("relevo protect"), Named("--test", NODE), Fixed("--yes")],
+        |form| on_node(form, N::TestFencing),
+    )
+    .about(NODE)
+    .note(
+        "Fences the node without a clean shutdown, and reports how long each phase of the recovery takes.",
+        "Hace fencing del nodo sin un apagado ordenado e informa de la duración de cada fase de la recuperación.",
+    );
+
+    pub static CONFIRM_FENCING: Action = Action::new(
+        "confirm",
+        ("Confirm fencing", "Confirmar fencing"),
+        Privilege::Fence,
+        &[Fixed("pcs stonith confirm"), Required(NODE), Fixed("--force")],
+        |form| on_node(form, N::ConfirmFenced),
+    )
+    .about(NODE)
+    .dangerous()
+    .note(
+        "Confirm only after you have verified that the node is powered off. If it is still running, its resources will run on two nodes, which can destroy data.",
+        "Confirme solo después de comprobar que el nodo está apagado. Si sigue encendido, sus recursos se ejecutarán en dos nodos, lo que puede destruir datos.",
+    );
+
+    pub static DEVICE_CREATE: Action = Action::new(
+        "device-create",
+        ("Create fence device", "Crear dispositivo de fencing"),
+        Privilege::Configure,
+        &[Fixed("pcs stonith create"), Required(ID), Required(AGENT), Parameters(ParametersOf::NewDevice)],
+        |form| {
+            Operation::Resource(
+                form.text(ID),
+                R::CreateFenceDevice { agent: form.text(AGENT), parameters: form.parameters() },
+            )
+        },
+    )
+    .about(AGENT)
+    .then(Sequel::Offer(|form| Some((&DEVICE_TEST, form.optional(ID)?))));
+
+    pub static DEVICE_UPDATE: Action = Action::new(
+        "device-update",
+        ("Edit parameters", "Editar parámetros"),
+        Privilege::Configure,
+        &[Fixed("pcs stonith update"), Required(RESOURCE), Parameters(ParametersOf::Device)],
+        |form| on_resource(form, R::UpdateFenceDevice(form.parameters())),
+    )
+    .about(RESOURCE)
+    .then(Sequel::Offer(|form| Some((&DEVICE_TEST, form.optional(RESOURCE)?))));
+
+    pub static DEVICE_TEST: Action = Action::new(
+        "device-test",
+        ("Test connection", "Probar la conexión"),
+        Privilege::Fence,
+        &[Fixed("stonith_admin"), Named("--query", RESOURCE)],
+        |form| Operation::TestFenceDevice(form.text(RESOURCE)),
+    )
+    .about(RESOURCE)
+    .note(
+        "Asks the device for its status from this node. No node is fenced; for that, use \"Test fencing\" on the page of a node.",
+        "Consulta el estado del dispositivo desde este nodo. No hace fencing de ningún nodo; para eso, use «Probar fencing» en la página de un nodo.",
+    );
+
+    pub static DEVICE_DELETE: Action = Action::new(
+        "device-delete",
+        ("Delete", "Eliminar"),
+        Privilege::Configure,
+        &[Fixed("pcs stonith delete"), Required(RESOURCE)],
+        |form| on_resource(form, R::DeleteFenceDevice),
+    )
+    .about(RESOURCE)
+    .dangerous()
+    .then(Sequel::ShowList);
+
+    pub static LEVEL_ADD: Action = Action::new(
+        "level-add",
+        ("Add fencing level", "Añadir nivel de fencing"),
+        Privilege::Configure,
+        &[Fixed("pcs stonith level add"), Required(LEVEL), Required(NODE), List(DEVICES)],
+        |form| on_node(form, N::AddFencingLevel { level: form.text(LEVEL), devices: form.list(DEVICES) }),
+    );
+
+    pub static LEVEL_REMOVE: Action = Action::new(
+        "level-remove",
+        ("Remove level", "Quitar nivel"),
+        Privilege::Configure,
+        &[Fixed("pcs stonith level remove"), Required(LEVEL), Fixed("target"), Required(NODE)],
+        |form| on_node(form, N::RemoveFencingLevel { level: form.text(LEVEL) }),
+    )
+    .about(NODE)
+    .dangerous();
+
+    pub static SBD_ENABLE: Action = Action::new(
+        "sbd-enable",
+        ("Enable SBD", "Habilitar SBD"),
+        Privilege::SetUpAddOns,
+        &[
+            Fixed("pcs stonith sbd enable"),
+            NamedOptional("watchdog", WATCHDOG),
+            NamedOptional("device", DISK),
+            NamedOptional("SBD_WATCHDOG_TIMEOUT", SECONDS),
+        ],
+        |form| {
+            Operation::Cluster(C::EnableSbd {
+                watchdog: form.optional(WATCHDOG),
+                device: form.optional(DISK),
+                timeout: form.optional(SECONDS),
+            })
+        },
+    )
+    .note(
+        "Takes effect when the cluster is next started. Without a shared disk, the cluster must be stopped first.",
+        "Surte efecto la próxima vez que se inicie el clúster. Sin disco compartido, hay que detener antes el clúster.",
+    );
+
+    pub static SBD_DISABLE: Action = Action::new(
+        "sbd-disable",
+        ("Disable SBD", "Deshabilitar SBD"),
+        Privilege::SetUpAddOns,
+        &[Fixed("pcs stonith sbd disable")],
+        |_| Operation::Cluster(C::DisableSbd),
+    )
+    .note(
+        "Takes effect when the cluster is next started.",
+        "Surte efecto la próxima vez que se inicie el clúster.",
+    );
+
+    pub static PROTECT: Action = Action::new(
+        "protect",
+        ("Set up fencing", "Configurar fencing"),
+        Privilege::ChangeMembership,
+        &[
+            Fixed("relevo protect"),
+            NamedOptional("--witness", WITNESS),
+            NamedOptional("--disk", DISK),
+            Fixed("--yes"),
+        ],
+        |form| {
+            Operation::Cluster(C::Protect(procedures::protect::Request {
+                witness: form.optional(WITNESS),
+                disk: form.optional(DISK),
+                watchdog: false,
+            }))
+        },
+    )
+    .note(
+        "Inspects all nodes and recommends a kind of fencing. Two nodes need a shared disk, or a witness host that pcs is authenticated to. A blank disk is formatted.",
+        "Inspecciona todos los nodos y recomienda un tipo de fencing. Dos nodos necesitan un disco compartido o un host testigo en el que pcs esté autenticado. Un disco vacío se formatea.",
+    );
+}

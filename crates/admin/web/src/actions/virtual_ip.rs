@@ -1,0 +1,198 @@
+//! The actions on a virtual IP, which treat its resources as one service.
+
+use cib_model::vip::{Part, VirtualIp};
+use operations::{ClusterOperation as C, Operation};
+use privileges::Privilege;
+use vip::Request;
+
+use super::Argument::{Fixed, Named, NamedOptional, Optional, Required};
+use super::fields::{NODE, RESOURCE};
+use super::{Action, Field, Input, Sequel, Values};
+use crate::{Language, failed_check};
+
+pub const HOSTS: &Field = &Field::new("hosts", ("Hosts", "Equipos")).hint(
+    "Their names or addresses, separated by spaces. Include this host.",
+    "Sus nombres o direcciones, separados por espacios. Incluya este equipo.",
+);
+const IP: &Field = &Field::new("ip", ("Address", "Dirección")).hint(
+    "An unused address in the network of the nodes, such as 192.0.2.10/24.",
+    "Una dirección libre de la red de los nodos, como 192.0.2.10/24.",
+);
+const SERVICE: &Field = &Field::new("service", ("Service (optional)", "Servicio (opcional)")).hint(
+    "A systemd unit that is installed on every node, such as haproxy.",
+    "Una unidad de systemd instalada en todos los nodos, como haproxy.",
+);
+const CHECK: &Field = &Field::new("check", ("Health check (optional)", "Comprobación de salud (opcional)"))
+    .hint(
+        "http://localhost/health, tcp://localhost:443 or the path of a script. It is tried on every node first.",
+        "http://localhost/health, tcp://localhost:443 o la ruta de un script. Se prueba antes en todos los nodos.",
+    ).run_by_preview();
+const GATEWAY: &Field = &Field::new(
+    "gateway",
+    ("Gateway that the node must reach (optional)", "Puerta de enlace que el nodo debe alcanzar (opcional)"),
+);
+const PREFERRED_NODE: &Field = &Field::new("prefer", ("Preferred node", "Nodo preferido")).input(Input::Node);
+
+actions! {
+    pub static VIP_UPDATE: Action = Action::new(
+        "vip-update",
+        ("Edit the virtual IP", "Editar la IP virtual"),
+        Privilege::ChangeMembership,
+        &[
+            Fixed("relevo vip add"),
+            Required(IP),
+            Named("--id", RESOURCE),
+            NamedOptional("--service", SERVICE),
+            NamedOptional("--check", CHECK),
+            NamedOptional("--gateway", GATEWAY),
+            NamedOptional("--prefer", PREFERRED_NODE),
+        ],
+        |form| add(edited(form)),
+    )
+    .about(RESOURCE)
+    .opened_with(present_values)
+    .shown_as(|form| edited(form).shown_command());
+
+    pub static VIP_MOVE: Action = Action::new(
+        "vip-move",
+        ("Move", "Mover"),
+        Privilege::Configure,
+        &[Fixed("relevo vip move"), Required(RESOURCE), Optional(NODE)],
+        |form| Operation::MoveVirtualIp { id: form.text(RESOURCE), node: form.optional(NODE) },
+    )
+    .about(RESOURCE)
+    .refused_if(unhealthy_targets);
+
+    pub static VIP_REMOVE: Action = Action::new(
+        "vip-remove",
+        ("Delete", "Eliminar"),
+        Privilege::Configure,
+        &[Fixed("relevo vip remove"), Required(RESOURCE)],
+        |form| Operation::RemoveVirtualIp(form.text(RESOURCE)),
+    )
+    .about(RESOURCE)
+    .dangerous()
+    .then(Sequel::ShowList)
+    .note(
+        "Removes the virtual IP with its checks and constraints. Its service keeps running.",
+        "Elimina la IP virtual con sus comprobaciones y restricciones. Su servicio sigue en ejecución.",
+    );
+
+    pub static VIP_ADD: Action = Action::new(
+        "vip",
+        ("Add a virtual IP", "Añadir una IP virtual"),
+        Privilege::ChangeMembership,
+        &[
+            Fixed("relevo vip add"),
+            Required(IP),
+            NamedOptional("--service", SERVICE),
+            NamedOptional("--check", CHECK),
+            NamedOptional("--gateway", GATEWAY),
+            NamedOptional("--prefer", PREFERRED_NODE),
+            Fixed("--yes"),
+        ],
+        |form| add(with_fields(form, Request::default())),
+    )
+    .note(
+        "The address runs on one healthy node, and moves to another when that node, its network link or the service fails.",
+        "La dirección está en un nodo sano y pasa a otro cuando falla ese nodo, su enlace de red o el servicio.",
+    );
+
+    pub static VIP_SETUP: Action = Action::new(
+        "vip-setup",
+        ("Create a cluster with a virtual IP", "Crear un clúster con una IP virtual"),
+        Privilege::ChangeMembership,
+        &[
+            Fixed("relevo vip add"),
+            Required(IP),
+            Named("--nodes", HOSTS),
+            NamedOptional("--check", CHECK),
+            Fixed("--yes"),
+        ],
+        |form| add(new_cluster(form)),
+    )
+    .logs_in_to(HOSTS)
+    .shown_as(|form| new_cluster(form).shown_command())
+    .note(
+        "The cluster has no fencing, so nodes that lose contact can both hold the address. Configure fencing before you add a database or shared storage.",
+        "El clúster no tiene fencing, así que dos nodos que pierden el contacto pueden tener ambos la dirección. Configure el fencing antes de añadir una base de datos o almacenamiento compartido.",
+    );
+}
+
+fn add(request: Request) -> Operation {
+    Operation::Cluster(C::AddVirtualIp(Box::new(request)))
+}
+
+/// The virtual IP whose address is the form's resource.
+pub(super) fn of_form<'a>(form: &Values<'a>) -> Option<VirtualIp<'a>> {
+    let id = form.text(RESOURCE);
+    let all = cib_model::vip::all(&form.running?.cib);
+    all.into_iter().find(|vip| vip.parts(Part::Address).any(|address| address.id() == id))
+}
+
+/// The present definition of the form's virtual IP.
+fn configured(form: &Values<'_>) -> Request {
+    match of_form(form) {
+        Some(vip) => Request::of(&vip),
+        None => Request { id: Some(form.text(RESOURCE)), ..Request::default() },
+    }
+}
+
+fn new_cluster(form: &Values<'_>) -> Request {
+    Request {
+        addresses: form.list(IP),
+        nodes: form.list(HOSTS),
+        checks: form.optional(CHECK).into_iter().collect(),
+        ..Request::default()
+    }
+}
+
+/// Of several checks, the form has the first.
+fn present_values(form: &Values<'_>) -> Vec<(&'static Field, String)> {
+    let request = configured(form);
+    let check = request.checks.first().map_or("", String::as_str);
+    vec![
+        (IP, request.addresses.join(" ")),
+        (CHECK, base::hide_embedded_secrets(check, base::HIDDEN_VALUE).into_owned()),
+        (SERVICE, request.service.unwrap_or_default()),
+        (GATEWAY, request.gateway.unwrap_or_default()),
+        (PREFERRED_NODE, request.prefer.unwrap_or_default()),
+    ]
+}
+
+fn edited(form: &Values<'_>) -> Request {
+    with_fields(form, configured(form))
+}
+
+/// A definition with the form's values. An update removes whatever it omits, so the settings that the form lacks are kept.
+fn with_fields(form: &Values<'_>, old: Request) -> Request {
+    let old_check = old.checks.first().map_or("", String::as_str);
+    let restored =
+        |new: String| base::restore_embedded_secrets(&new, old_check, base::HIDDEN_VALUE).unwrap_or(new);
+    let check = form.optional(CHECK).map(restored);
+
+    Request {
+        addresses: form.list(IP),
+        service: form.optional(SERVICE),
+        checks: check.into_iter().chain(old.checks.iter().skip(1).cloned()).collect(),
+        gateway: form.optional(GATEWAY),
+        prefer: form.optional(PREFERRED_NODE),
+        prefer_delay: old.prefer_delay.filter(|_| form.has(PREFERRED_NODE)),
+        ..old
+    }
+}
+
+/// Why a virtual IP should not be moved: each node that it could go to is unhealthy.
+pub(super) fn unhealthy_targets(form: &Values<'_>, l: Language) -> Option<String> {
+    let vip = of_form(form)?;
+    if let Some(node) = form.optional(NODE) {
+        return failed_check(l, &vip, &node);
+    }
+
+    let snapshot = &form.running?.snapshot;
+    let places = &snapshot.resource(vip.leader.id())?.places;
+    let usable = snapshot.nodes.iter().filter(|node| node.state.is_usable());
+    let others = usable.filter(|node| places.iter().all(|place| place.node != node.name));
+    let reasons: Vec<String> = others.map(|node| failed_check(l, &vip, &node.name)).collect::<Option<_>>()?;
+    if reasons.is_empty() { None } else { Some(reasons.join("\n")) }
+}
