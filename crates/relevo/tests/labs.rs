@@ -44,4 +44,5 @@ mod unusable_files;
 mod upgrade;
 mod vip;
 mod web_actions;
+mod web_operations;
 mod web_ui;

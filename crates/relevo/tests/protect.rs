@@ -120,7 +120,7 @@ fn existing_devices_are_enabled_and_tested() {
     };
     web(&format!("-d username=hacluster -d password={PASSWORD}"), "login");
     let preview = web("", "manage/fencing?do=protect");
-    assert!(preview.contains("Recommended: the configured fence devices"), "{preview}");
+    assert!(preview.contains("Configured devices <span class=\"pill ok\">Selected"), "{preview}");
     web("-d do=protect -d step=go -d 'looked=relevo protect --yes'", "manage/do");
     c.until("fencing is enabled", |c| c.ok("nodo1", "pcs property config").contains("stonith-enabled=true"));
     says(&c, "pcs property config", 0, &["priority-fencing-delay=15s"]);

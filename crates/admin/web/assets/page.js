@@ -130,7 +130,7 @@ if (age) {
     showPositions();
   }
   // Move the focus to the form or the result, so that a screen reader announces it. A stray Enter must not apply a dangerous action.
-  const first = dialog.open ? dialog.querySelector("label input, label select, button:not(.danger), form > .acts a") : document.querySelector("#told .notice");
+  const first = dialog.open ? dialog.querySelector(".card :is(input[list], button), label input, label select, form > .acts :is(button:not(.danger), a)") : document.querySelector("#told .notice");
   if (first instanceof HTMLElement) first.focus();
   dialog.querySelector(".outcome:not(:empty)")?.scrollIntoView({ block: "center" });
 }

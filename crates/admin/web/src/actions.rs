@@ -104,6 +104,8 @@ pub(crate) enum Sequel {
     ShowList,
     /// The page of the resource that this field names.
     ShowResource(&'static Field),
+    /// That view, with the form of another action.
+    Open(&'static Action),
     /// That view, with a button for another action and its object.
     Offer(Rule<Option<(&'static Action, String)>>),
 }
@@ -237,6 +239,11 @@ impl Action {
     /// Whether its form offers the names of the cluster properties.
     pub fn lists_properties(&self) -> bool {
         self.slots().iter().any(|slot| slot.field.input == Input::Property)
+    }
+
+    /// Whether its form is the choice between the kinds of fencing.
+    pub fn has_cards(&self) -> bool {
+        self.slots().iter().any(|slot| slot.field.input == Input::Card)
     }
 
     /// Its fields, in the order of the command.

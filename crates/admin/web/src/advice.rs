@@ -105,7 +105,7 @@ pub fn remedies(viewer: &Viewer, view: &View, finding: &Finding) -> Markup {
     let l = viewer.language;
     html! {
         @if finding.code == Code::Protection && matches!(finding.remedy, Some(Remedy::ListFenceAgents | Remedy::Protect)) {
-            a.a href=(View::Fencing.address()) { (l.say("Configure fencing", "Configurar el fencing")) }
+            a.a href=(crate::views::fencing_setup(viewer)) { (l.say("Configure fencing", "Configurar el fencing")) }
         } @else if finding.code == Code::Notification {
             a.a href=(View::Notifications.address()) { (l.say("View notifications", "Ver las notificaciones")) }
         } @else if let Some(next) = &finding.remedy {

@@ -1,5 +1,6 @@
 //! The form of an action, with its preview and its buttons.
 
+mod fencing;
 mod fields;
 mod parameters;
 
@@ -7,6 +8,7 @@ use maud::{Markup, html};
 use operations::{Operation, Preview};
 use snapshot::Snapshot;
 
+pub use fencing::{FencingOffer, FencingOutcome};
 use fields::input;
 pub use parameters::{Agent, Parameter};
 
@@ -41,7 +43,10 @@ pub struct Panel {
     pub seen: String,
     /// The warnings of a successful preview.
     pub warnings: Vec<String>,
+    /// What a refused operation has reported after its first error, apart from further errors.
+    pub explanations: Vec<String>,
     pub plan: Option<Plan>,
+    pub fencing: Option<FencingOffer>,
 }
 
 #[derive(Debug, Clone)]
@@ -55,6 +60,8 @@ pub enum Stage {
     },
     /// The action or its preview was refused. `overrides` may force it.
     Refused { command: String, text: String, overrides: Vec<Override> },
+    /// The cluster is already as the form asks.
+    NothingToDo,
     /// The agent is unknown or ambiguous, or has no metadata.
     NoAgent { reason: String },
     /// The resource would return as soon as the temporary constraint of a move is removed.
@@ -139,7 +146,9 @@ impl Panel {
             names: Vec::new(),
             seen: String::new(),
             warnings: Vec::new(),
+            explanations: Vec::new(),
             plan: None,
+            fencing: None,
         }
     }
 
@@ -244,6 +253,7 @@ impl Panel {
             (Sequel::ShowList, View::Resource(id)) if id == about => View::Resources(Filter::default()),
             (Sequel::ShowList, View::Constraint(id)) if id == about => View::Constraints(Filter::default()),
             (Sequel::ShowList, View::Node(name)) if name == about => View::Nodes,
+            (Sequel::Open(action), _) => return view.with(&[("do", action.name)]),
             (Sequel::ShowResource(field), _) => View::Resource(self.form.text(field.name).into()),
             (_, View::Diff(..)) if self.action.replaces_configuration => View::Checkpoints(Filter::default()),
             _ => view.clone(),
@@ -305,9 +315,8 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
     let l = viewer.language;
     let action = panel.action;
     let is_chosen = |slot: &Slot| {
-        (action.about == Some(slot.field) || action.given.contains(&slot.field))
-            && panel.form.has(FIXED)
-            && !action.creates()
+        let is_from_link = action.about == Some(slot.field) || action.given.contains(&slot.field);
+        slot.field.input == Input::Card || (is_from_link && panel.form.has(FIXED) && !action.creates())
     };
     let (chosen, asked): (Vec<Slot>, Vec<Slot>) = action.slots().into_iter().partition(is_chosen);
     let has_fields = !asked.is_empty() || panel.agent.is_some() || action.logs_in();
@@ -327,9 +336,10 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
     let moves_back = matches!(panel.stage, Stage::MovesBack);
     let can_force = !options.is_empty();
     html! {
-        section #panel .preview {
+        section #panel .preview.wide[action.has_cards()] {
             h2 #panel-title { (action.title(l)) @if !panel.about().is_empty() && !action.creates() { ": " (panel.about()) } }
             @if !note.is_empty() { p { (note) } }
+            @if action.has_cards() { (fencing::render(panel, view, viewer, snapshot)) }
             form method="post" action="/manage/do" {
                 input type="hidden" name="do" value=(action.name);
                 input type="hidden" name="back" value=(view.address());
@@ -369,6 +379,7 @@ fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
     html! {
         @match &panel.stage {
             Stage::Asking => {}
+            Stage::NothingToDo => p role="status" { (l.say("This is already set up.", "Ya está configurado.")) },
             Stage::NoAgent { reason } => {
                 p.bad role="alert" { (reason) }
                 div.acts { @for agent in panel.suggestions() {
@@ -393,21 +404,22 @@ fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
             },
             Stage::Refused { command, text, .. } => {
                 p.bad role="alert" { (text) }
-                p { code { (command) } }
+                @if !panel.explanations.is_empty() { ul.effects { @for line in &panel.explanations { li { (line) } } } }
+                @if !command.is_empty() { p { small { (l.say("Equivalent command", "Orden equivalente")) } code { (command) } } }
             }
             Stage::Ready { command, effects } => {
                 input type="hidden" name="looked" value=(command);
                 @for text in &panel.warnings { p.caution { strong { (l.say("Warning: ", "Aviso: ")) } (text) } }
-                @if let Some(plan) = &panel.plan {
+                @if let Some(plan) = panel.plan.as_ref().filter(|plan| !plan.notes.is_empty()) {
                     ul.effects { @for note in &plan.notes { li { (note) } } }
-                    @if plan.steps.is_empty() { p { (l.say("This is already set up.", "Ya está configurado.")) } } @else {
-                        details { summary { (l.say("Steps", "Pasos")) " (" (plan.steps.len()) ")" } pre.output { (plan.steps.join("\n")) } }
-                    }
                 }
                 @if let Some(effects) = effects {
                     ul.effects {
                         @for one in effects { li class=(if one.is_loss { "bad" } else { "" }) { (one.text) } }
                     }
+                }
+                @if let Some(Plan { steps, .. }) = &panel.plan {
+                    details { summary { (l.say("Steps", "Pasos")) " (" (steps.len()) ")" } ol.steps { @for step in steps { li { code { (step) } } } } }
                 }
                 @if !command.is_empty() { p { small { (l.say("Equivalent command", "Orden equivalente")) } code { (command) } } }
             }

@@ -30,6 +30,7 @@ use status::protection::Verdict;
 
 use crate::{ClusterState, Details, View, Viewer, permits};
 
+pub(crate) use fencing::{disable_fencing, fencing_setup};
 pub(crate) use job::notices;
 
 pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {

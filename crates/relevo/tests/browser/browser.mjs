@@ -1,7 +1,7 @@
 // Helpers for the browser tests, which operate the web UI through its controls.
 
 import { chromium } from "playwright-core";
-import { inspect } from "./inspect.mjs";
+import { inspect, judge } from "./inspect.mjs";
 
 export const PASSWORD = process.env.PASSWORD;
 const TIMEOUT_MS = Number(process.env.TIMEOUT_MS ?? 30_000);
@@ -17,7 +17,7 @@ export async function start() {
 }
 
 // A browser session, logged in at a node.
-export async function visitor(browser, node, options = {}) {
+export async function visitor(browser, node, { user = "hacluster", ...options } = {}) {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, viewport: { width: 1280, height: 900 }, locale: "en-US", ...options });
   const page = await context.newPage();
   page.setDefaultTimeout(TIMEOUT_MS);
@@ -27,11 +27,56 @@ export async function visitor(browser, node, options = {}) {
   const root = `https://${node}:2224`;
   const open = (path) => page.goto(root + path);
   await open("/manage");
-  await page.fill("[name=username]", "hacluster");
+  await page.fill("[name=username]", user);
   await page.fill("[name=password]", PASSWORD);
   await page.press("[name=password]", "Enter");
   await page.locator("#live").waitFor();
   return { page, open, faults, root };
+}
+
+// The sessions of the users that web_operations.rs creates, in the language that is the script's first argument.
+export async function team(browser, node) {
+  const isSpanish = process.argv[2] === "es";
+  const visits = [];
+  const as = async (user, options = {}) => {
+    const visit = await visitor(browser, node, { user, locale: isSpanish ? "es-ES" : "en-US", ...options });
+    visits.push(visit);
+    return visit;
+  };
+  return {
+    language: process.argv[2],
+    say: (english, spanish) => (isSpanish ? spanish : english),
+    administrator: (options) => as("hacluster", options),
+    writer: (options) => as("ana", options),
+    reader: (options) => as("eva", options),
+    // Call last.
+    async leave() {
+      const faults = visits.flatMap((visit) => visit.faults);
+      check(faults.length === 0, faults.join("\n"));
+      judge();
+      await browser.close();
+    },
+  };
+}
+
+// Clicks a control that leads to another page.
+export async function click(control) {
+  await Promise.all([control.page().waitForEvent("domcontentloaded"), control.click()]);
+}
+
+// Applies the open form, and waits for its success.
+export async function apply(page) {
+  await click(page.locator("button[value=go]"));
+  const refused = page.locator("section#panel [role=alert]");
+  await page.locator("#told .notice.ok").or(refused).first().waitFor({ timeout: 10 * TIMEOUT_MS });
+  check((await refused.count()) === 0, (await refused.allTextContents()).join());
+}
+
+// A page offers no action, and a link to one opens no form.
+export async function checkReadOnly({ page, open }, path, query) {
+  await open(`${path}${path.includes("?") ? "&" : "?"}${query}`);
+  const offered = await page.locator('section#panel, a[href*="do="]').allTextContents();
+  check(offered.length === 0, `${path} offers ${offered}`);
 }
 
 // Opens the form of an action, fills it in, previews and applies it, and waits for success. Returns the predicted effects.

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use snapshot::{NodeKind, Snapshot};
 use web::actions::fields::ADDRESS;
 use web::actions::{Command, Override};
-use web::panel::Stage;
-use web::{ClusterState, Flash, Form, Job, Language, Panel, Running, Sheet, View, Viewer};
+use web::panel::{FencingOffer, FencingOutcome, Stage};
+use web::{ClusterState, Flash, Form, Job, Language, Panel, Plan, Running, Sheet, View, Viewer};
 
 use crate::auth::access;
 use crate::auth::user::User;
@@ -37,6 +37,8 @@ const LIMIT: Duration = Duration::from_secs(300);
 const STEPWISE_LIMIT: Duration = Duration::from_secs(4 * 60 * 60);
 /// The maximum number of characters shown of an operation's output.
 const OUTPUT_MAX: usize = 2_000;
+/// The maximum number of reports shown below the errors of an operation.
+const EXPLANATIONS_MAX: usize = 20;
 
 pub fn snapshot(shown: &Observed) -> Option<&Snapshot> {
     running(shown).map(|running| &running.snapshot)
@@ -82,7 +84,7 @@ fn preview_request(shown: &Observed, panel: &Panel, language: Language) -> Optio
     }
     Some(match panel.operation(running(shown)) {
         Some(Operation::Cluster(ClusterOperation::Protect(request))) => {
-            WorkerRequest::PlanProtection(request)
+            WorkerRequest::PlanProtection(request, language)
         }
         Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))) => {
             WorkerRequest::PlanVirtualIp(request)
@@ -117,17 +119,21 @@ pub async fn prepare(
 
     let outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
     // An operation that fails on a copy of the CIB would fail on the cluster too.
-    panel.stage = match outcome.is_success() {
-        true if matches!(request, WorkerRequest::PlanVirtualIp(_)) => {
-            panel.plan = serde_json::from_value(outcome.result.clone()).ok();
-            Stage::Ready { command, effects: None }
-        }
-        true => Stage::Ready { command, effects: serde_json::from_value(outcome.result.clone()).ok() },
-        false if outcome.has_error(Code::ResourceMoveAutocleanSimulationFailure) => Stage::MovesBack,
-        false => refused(command, &panel.form, &outcome),
-    };
+    if outcome.has_error(Code::ResourceMoveAutocleanSimulationFailure) {
+        panel.stage = Stage::MovesBack;
+        return panel;
+    }
+    if !outcome.is_success() {
+        refuse(&mut panel, command, &outcome);
+        return panel;
+    }
+    if let Err(error) = show_preview(&mut panel, command, &request, outcome.result) {
+        let text = format!("The preview cannot be read: {error}");
+        panel.stage = Stage::Refused { command: String::new(), text, overrides: Vec::new() };
+    }
+
     // Other operations warn of checks that they skip on a copy of the CIB.
-    if outcome.is_success() && (panel.agent.is_some() || panel.plan.is_some()) {
+    if panel.agent.is_some() || panel.plan.is_some() {
         // The omitted warning only describes an option of pcs.
         let warnings = outcome.reports.iter().filter(|report| {
             report.severity == Severity::Warning && report.code != Code::AgentSelfValidationAutoOnWithWarnings
@@ -137,9 +143,44 @@ pub async fn prepare(
     panel
 }
 
-/// A refusal, with the overrides to offer.
-fn refused(command: String, form: &Form, outcome: &Outcome) -> Stage {
-    let given = Override::given(form);
+/// Puts the result of a preview into the form.
+fn show_preview(
+    panel: &mut Panel,
+    command: String,
+    request: &WorkerRequest,
+    result: Value,
+) -> serde_json::Result<()> {
+    panel.stage = match request {
+        WorkerRequest::PlanVirtualIp(_) => {
+            let plan: Plan = serde_json::from_value(result)?;
+            let stage = if plan.steps.is_empty() {
+                Stage::NothingToDo
+            } else {
+                Stage::Ready { command, effects: None }
+            };
+            panel.plan = Some(plan);
+            stage
+        }
+        WorkerRequest::PlanProtection(..) => {
+            let offer: FencingOffer = serde_json::from_value(result)?;
+            match panel.fencing.insert(offer).outcome.clone() {
+                FencingOutcome::Ready { effects, steps } => {
+                    panel.plan = Some(Plan { steps, notes: Vec::new() });
+                    Stage::Ready { command, effects: Some(effects) }
+                }
+                FencingOutcome::Undecided => Stage::Asking,
+                FencingOutcome::AlreadySetUp => Stage::NothingToDo,
+                FencingOutcome::Refused(text) => Stage::Refused { command, text, overrides: Vec::new() },
+            }
+        }
+        _ => Stage::Ready { command, effects: Some(serde_json::from_value(result)?) },
+    };
+    Ok(())
+}
+
+/// Shows the errors of an operation in its form, with the overrides to offer.
+fn refuse(panel: &mut Panel, command: String, outcome: &Outcome) {
+    let given = Override::given(&panel.form);
     let needed = outcome.reports.iter().filter_map(|report| report.flag).map(|flag| match flag {
         ForceFlag::Force | ForceFlag::Confirm => Override::Force,
         ForceFlag::SkipOffline => Override::SkipOffline,
@@ -151,7 +192,18 @@ fn refused(command: String, form: &Form, outcome: &Outcome) -> Stage {
     }
     overrides.sort_unstable();
     overrides.dedup();
-    Stage::Refused { command, text: short(&outcome.reasons()), overrides }
+
+    // The reports before the first error only describe the progress.
+    let from_first_error = outcome.reports.iter().skip_while(|report| !report.is_error());
+    let (errors, others): (Vec<_>, Vec<_>) = from_first_error.partition(|report| report.is_error());
+    let errors: Vec<&str> = errors.iter().map(|report| report.text.as_str()).collect();
+    let text = if errors.is_empty() || outcome.abort_reason().is_some() {
+        outcome.reasons()
+    } else {
+        errors.join("\n")
+    };
+    panel.explanations = others.iter().take(EXPLANATIONS_MAX).map(|report| short(&report.text)).collect();
+    panel.stage = Stage::Refused { command, text: short(&text), overrides };
 }
 
 pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
@@ -321,7 +373,7 @@ pub async fn result(
     }
     let viewer = viewer_of(shared, user, headers, shown, &ended.view).await;
     let mut panel = prepare(shared, user, shown, viewer.language, ended.panel).await;
-    panel.stage = refused(ended.command, &panel.form, &ended.outcome);
+    refuse(&mut panel, ended.command, &ended.outcome);
     Html(web::document(&shown.scene, &ended.view, &viewer, Some(Sheet::Action(&panel)), None)).into_response()
 }
 
@@ -342,10 +394,9 @@ mod tests {
     fn refusal(form: &str, reports: &[Report]) -> (String, Vec<Override>) {
         let outcome =
             Outcome { end: End::Fail, reports: reports.iter().map(message).collect(), result: Value::Null };
-        let Stage::Refused { text, overrides, .. } = refused("pcs x".into(), &Form::parse(form), &outcome)
-        else {
-            panic!()
-        };
+        let mut panel = Panel::new(&web::actions::resources::DELETE, Form::parse(form), Vec::new());
+        refuse(&mut panel, "pcs x".into(), &outcome);
+        let Stage::Refused { text, overrides, .. } = panel.stage else { panic!() };
         (text, overrides)
     }
 
@@ -357,7 +408,7 @@ mod tests {
             Report::new(text("'a' does not exist")),
             Report::forceable(text("'b' is in use")),
         ];
-        let expected = "'a' does not exist\n'b' is in use, use --force to override".to_string();
+        let expected = "'a' does not exist\n'b' is in use".to_string();
         assert_eq!(refusal("", &reports), (expected, vec![Override::Force]));
         assert_eq!(refusal("", &reports[..1]).0, "a: done");
     }

@@ -33,6 +33,7 @@ pub async fn load(shared: &AppState, user: &User, shown: &Observed, panel: &mut 
         Some(ParametersOf::Operation) => panel.agent = Some(options(operation_options(false))),
         Some(_) => load_agent(shared, user, shown, panel).await,
         None if panel.action.lists_properties() => panel.names = properties(user).await,
+        None if panel.action.has_cards() => panel.agents = agents(shared, user, true).await,
         None => {}
     }
 }

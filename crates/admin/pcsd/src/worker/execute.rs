@@ -10,7 +10,7 @@ use admin::qdevice::certificates;
 use admin::report::common;
 use admin::resource::Adjacent;
 use admin::store::FileStore;
-use admin::{Env, Error, ForceFlag, Report, Wait, defaults, node, property, reports, resource, sbd};
+use admin::{Env, Error, ForceFlag, Wait, defaults, node, property, reports, resource, sbd};
 use base::FenceAction;
 use cib_model::Pairs;
 use cib_model::resource::Resource;
@@ -20,8 +20,8 @@ use operations::{
 };
 use pacemaker_client::Place;
 use procedures::maintenance::{self, DRAIN_TIMEOUT_S, Drain};
+use procedures::protect;
 use procedures::protect::survey::Survey;
-use procedures::protect::{self, Plan};
 use serde_json::{Value, json};
 
 use crate::node::local::CIB;
@@ -35,6 +35,7 @@ reports! {
         IsFenceDevice { id: String } = Other("This command does not accept stonith resources."),
         IsNoFenceDevice { id: String } = Other("This command does not accept resources."),
         NoGroup { member: String } = Other("To place the resource before {member}, enter the name of its group"),
+        AlreadyProtected = Other("Fencing is set up already"),
         ConfirmedFenced { target: String } = Other("Node: {target} confirmed fenced"),
         /// A line that the equivalent pcs command prints.
         Output { text: String } = Other("{text}"),
@@ -394,27 +395,17 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
             vip::apply(env, &plan, vip::Detail::Brief)
         }
         C::Protect(request) => {
-            let (plan, _) = plan_protection(env, &request)?;
+            let proposal = protect::propose(env, &request)?;
+            let plan = proposal
+                .plan
+                .map_err(|refusal| Error::failed(WorkerReport::Output { text: refusal.to_string() }))?;
+            if plan.steps.is_empty() {
+                return Err(Error::failed(WorkerReport::AlreadyProtected));
+            }
             env.force.flags.push(ForceFlag::Confirm);
             protect::apply(env, &plan).map(drop)
         }
     }
-}
-
-/// A plan that has steps, with the lines that explain it. Otherwise the reason is reported, followed by those lines.
-pub(super) fn plan_protection(
-    env: &mut Env<'_>,
-    request: &protect::Request,
-) -> Result<(Plan, Vec<String>), Error> {
-    let proposal = protect::propose(env, request)?;
-    let lines = proposal.explanation();
-    let text = match proposal.plan {
-        Ok(plan) if !plan.steps.is_empty() => return Ok((plan, lines)),
-        Ok(_) => "Fencing is set up already".into(),
-        Err(refusal) => refusal.to_string(),
-    };
-    let details = lines.into_iter().map(|text| Report::info(WorkerReport::Output { text }));
-    Err(env.fail(std::iter::once(Report::new(WorkerReport::Output { text })).chain(details)))
 }
 
 fn on_local_files(env: &mut Env<'_>, operation: LocalOperation) -> Result<Value, Error> {

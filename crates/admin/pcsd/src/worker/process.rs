@@ -98,10 +98,9 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
             effects.extend(web::effects(language, &outlook));
             Ok(json!(effects))
         }
-        Request::PlanProtection(request) => {
-            let (plan, lines) = execute::plan_protection(&mut { env }, &request)?;
-            let findings = lines.into_iter().map(|text| web::Effect { text, is_loss: false });
-            Ok(json!(findings.chain([web::Effect { text: plan.risk(), is_loss: true }]).collect::<Vec<_>>()))
+        Request::PlanProtection(request, language) => {
+            let proposal = procedures::protect::propose(&mut env, &request)?;
+            Ok(json!(web::panel::FencingOffer::new(language, &proposal)))
         }
         Request::PlanVirtualIp(request) => {
             let plan = vip::plan(&mut Env { is_strict: true, ..env }, &request)?;

@@ -19,8 +19,8 @@ pub enum Request {
     Run(Operation, Force),
     /// Returns a list of [`web::Effect`].
     Preview(Preview, Force, Language),
-    /// Returns the findings and commands of `relevo protect` as a list of [`web::Effect`].
-    PlanProtection(procedures::protect::Request),
+    /// Returns the [`web::panel::FencingOffer`] of `relevo protect`.
+    PlanProtection(procedures::protect::Request, Language),
     /// Returns the [`web::Plan`] of `relevo vip add`.
     PlanVirtualIp(Box<vip::Request>),
     /// Returns the body of `/manage/state.json`.
@@ -44,7 +44,7 @@ impl Request {
             Request::Run(operation, _) => return operation.privileges(),
             // The API knows the privileges of its calls.
             Request::Call(_) => Privilege::Forward,
-            Request::PlanProtection(_) | Request::PlanVirtualIp(_) => Privilege::ChangeMembership,
+            Request::PlanProtection(..) | Request::PlanVirtualIp(_) => Privilege::ChangeMembership,
             Request::Metrics => Privilege::ReadMetrics,
             // A preview changes only a copy of the CIB.
             Request::Preview(..)

@@ -127,7 +127,8 @@ impl Proposal {
         lines
     }
 
-    fn notes(&self, plan: &Plan) -> Vec<String> {
+    /// What the user should know about a plan.
+    pub fn notes(&self, plan: &Plan) -> Vec<String> {
         let mut notes = Vec::from_iter(plan.timeouts.map(|timeouts| {
             format!(
                 "A node that hangs or is cut off resets itself after {} s. Its resources are recovered {} s after it \

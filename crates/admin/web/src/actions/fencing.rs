@@ -3,11 +3,11 @@
 use operations::{ClusterOperation as C, NodeOperation as N, Operation, ResourceOperation as R};
 use privileges::Privilege;
 
-use super::Argument::{Fixed, List, Named, NamedOptional, Parameters, Required};
+use super::Argument::{Fixed, Flag, List, Named, NamedOptional, Parameters, Required};
 use super::fields::{AGENT, ID, NODE, RESOURCE};
 use super::nodes::on_node;
 use super::resources::on_resource;
-use super::{Action, Field, ParametersOf, Sequel};
+use super::{Action, Field, Input, ParametersOf, Sequel, Values};
 
 pub const LEVEL: &Field = &Field::new("level", ("Level", "Nivel")).preset("1");
 const DEVICES: &Field = &Field::new(
@@ -18,10 +18,9 @@ const WATCHDOG: &Field = &Field::new(
     "watchdog",
     ("Watchdog device (default: /dev/watchdog)", "Dispositivo watchdog (predeterminado: /dev/watchdog)"),
 );
-const WITNESS: &Field = &Field::new(
-    "witness",
-    ("Witness host for a quorum device (optional)", "Host testigo para el dispositivo de quórum (opcional)"),
-);
+pub const USE_WATCHDOG: &Field = &Field::new("watchdog", ("Watchdog", "Watchdog")).input(Input::Card);
+pub const WITNESS: &Field = &Field::new("witness", ("Witness host", "Equipo testigo")).input(Input::Card);
+pub const SBD_DISK: &Field = &Field::new("disk", ("Path of the disk", "Ruta del disco")).input(Input::Card);
 const DISK: &Field = &Field::new("disk", ("Shared disk (optional)", "Disco compartido (opcional)"));
 const SECONDS: &Field = &Field::new(
     "seconds",
@@ -74,12 +73,7 @@ actions! {
         ("Create fence device", "Crear dispositivo de fencing"),
         Privilege::Configure,
         &[Fixed("pcs stonith create"), Required(ID), Required(AGENT), Parameters(ParametersOf::NewDevice)],
-        |form| {
-            Operation::Resource(
-                form.text(ID),
-                R::CreateFenceDevice { agent: form.text(AGENT), parameters: form.parameters() },
-            )
-        },
+        create_device,
     )
     .about(AGENT)
     .then(Sequel::Offer(|form| Some((&DEVICE_TEST, form.optional(ID)?))));
@@ -177,20 +171,33 @@ actions! {
         Privilege::ChangeMembership,
         &[
             Fixed("relevo protect"),
+            Flag("--watchdog", USE_WATCHDOG),
             NamedOptional("--witness", WITNESS),
-            NamedOptional("--disk", DISK),
+            NamedOptional("--disk", SBD_DISK),
             Fixed("--yes"),
         ],
         |form| {
             Operation::Cluster(C::Protect(procedures::protect::Request {
                 witness: form.optional(WITNESS),
-                disk: form.optional(DISK),
-                watchdog: false,
+                disk: form.optional(SBD_DISK),
+                watchdog: form.has(USE_WATCHDOG),
             }))
         },
-    )
-    .note(
-        "Inspects all nodes and recommends a kind of fencing. Two nodes need a shared disk, or a witness host that pcs is authenticated to. A blank disk is formatted.",
-        "Inspecciona todos los nodos y recomienda un tipo de fencing. Dos nodos necesitan un disco compartido o un host testigo en el que pcs esté autenticado. Un disco vacío se formatea.",
     );
+
+    /// The step of [`PROTECT`] that creates a device.
+    pub static PROTECT_DEVICE: Action = Action::new(
+        "protect-device",
+        ("Set up fencing: the device", "Configurar fencing: el dispositivo"),
+        Privilege::Configure,
+        &[Fixed("pcs stonith create"), Required(ID), Required(AGENT), Parameters(ParametersOf::NewDevice)],
+        create_device,
+    )
+    .about(AGENT)
+    .then(Sequel::Open(&PROTECT));
+}
+
+fn create_device(form: &Values<'_>) -> Operation {
+    let operation = R::CreateFenceDevice { agent: form.text(AGENT), parameters: form.parameters() };
+    Operation::Resource(form.text(ID), operation)
 }

@@ -43,6 +43,8 @@ pub(crate) enum Input {
     Property,
     /// The value of that property.
     PropertyValue,
+    /// Entered on a card of the choice of fencing.
+    Card,
     /// Values, each with its English and Spanish label.
     Choice(&'static [(&'static str, &'static str, &'static str)]),
 }

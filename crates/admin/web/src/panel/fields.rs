@@ -92,7 +92,7 @@ pub(super) fn input(l: Language, panel: &Panel, slot: Slot, snapshot: Option<&Sn
                 Input::PropertyValue if panel.named().is_some() => {
                     @if let Some(named) = panel.named() { (value(l, named, given)) }
                 }
-                Input::Text | Input::Property | Input::PropertyValue => input name=(known.name) value=(given) required[is_needed] autocomplete="off";,
+                Input::Text | Input::Card | Input::Property | Input::PropertyValue => input name=(known.name) value=(given) required[is_needed] autocomplete="off";,
             }
             @if !hint.is_empty() { small { (hint) } }
         }

@@ -22,9 +22,6 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         .filter(|event| matches!(event.what, EventKind::Fencing { .. } | EventKind::FencingRequest { .. }))
         .collect();
     let is_off = snapshot.is_fencing_off;
-    let switch = |value, text| {
-        act_named(viewer, view, &SET_PROPERTY, &[(NAME, "stonith-enabled"), (VALUE, value)], text)
-    };
     html! {
         div.title { h1 { "Fencing" } div.acts { (act(viewer, view, &PROTECT, &[])) (act(viewer, view, &DEVICE_CREATE, &[])) } }
         (tabs(viewer, view))
@@ -38,13 +35,10 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
             div class={ "notice " (if super::is_fencing_failing(snapshot) { "bad" } else if protection.remedy.is_some() { "warn" } else { "ok" }) } {
                 p { (protection.verdict.text(l)) "." }
                 @if is_off && !devices.is_empty() {
-                    (switch("true", l.say("Enable fencing", "Habilitar el fencing")))
+                    (switch("true", l.say("Enable fencing", "Habilitar el fencing"), view, viewer))
                 } @else if let Some(next) = &protection.remedy {
                     (fix(viewer, view, next))
-                    // With a device or an unclean node, disabling fencing would be the dangerous way out of a failure.
-                    @if !is_off && devices.is_empty() && snapshot.nodes.iter().all(|node| node.state != NodeState::Lost) {
-                        (switch("false", l.say("Disable fencing (testing only)", "Deshabilitar el fencing (solo para pruebas)")))
-                    }
+                    (disable_fencing(snapshot, view, viewer))
                 }
             }
         }
@@ -77,5 +71,31 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
             div.acts { (act(viewer, view, &LEVEL_ADD, &[])) }
         }
         section.panel { h2 { (l.say("Fencing history", "Historial de fencing")) } (event_list(viewer, &events)) }
+    }
+}
+
+fn switch(value: &str, text: &str, view: &View, viewer: &Viewer) -> Markup {
+    act_named(viewer, view, &SET_PROPERTY, &[(NAME, "stonith-enabled"), (VALUE, value)], text)
+}
+
+/// The button that lets a new cluster run without fencing. With a device or an unclean node, it would be the dangerous way out
+/// of a failure, so there is none.
+pub(crate) fn disable_fencing(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+    let has_device = snapshot.primitives().iter().any(|(one, _)| one.is_fence_device);
+    let has_lost_node = snapshot.nodes.iter().any(|node| node.state == NodeState::Lost);
+    if snapshot.is_fencing_off || has_device || has_lost_node {
+        return html! {};
+    }
+    let text =
+        viewer.language.say("Disable fencing (testing only)", "Deshabilitar el fencing (solo para pruebas)");
+    switch("false", text, view, viewer)
+}
+
+/// The URL at which this viewer sets up fencing: the choice of its kinds, or else the page.
+pub(crate) fn fencing_setup(viewer: &Viewer) -> String {
+    if viewer.rights.permit(&PROTECT) {
+        View::Fencing.with(&[("do", PROTECT.name)])
+    } else {
+        View::Fencing.address()
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn render(snapshot: &Snapshot, viewer: &Viewer) -> Markup {
                     @if node.kind == NodeKind::Member { (links(snapshot, node, viewer)) }
                 }
             } }
-            (caption(l, snapshot, &services))
+            (caption(snapshot, &services, viewer))
             @if !stopped.is_empty() {
                 ul.stopped {
                     @for one in stopped.iter().take(STOPPED_MAX) {
@@ -49,7 +49,8 @@ fn more(l: Language, count: usize, filter: Filter) -> Markup {
     link(&View::Resources(filter), &say!(l, "{count} more", "{count} más"))
 }
 
-fn caption(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
+fn caption(snapshot: &Snapshot, services: &[&Resource], viewer: &Viewer) -> Markup {
+    let l = viewer.language;
     let all = services.len();
     let started = services.iter().filter(|it| it.state == State::Running).count();
     let fencing = if snapshot.is_fencing_off {
@@ -63,7 +64,7 @@ fn caption(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
             @if let Some(snapshot::Votes { present, expected, .. }) = snapshot.votes {
                 (link(&View::Nodes, &say!(l, "{present} of {expected} votes", "{present} de {expected} votos")))
             }
-            (link(&View::Fencing, fencing))
+            a href=(if snapshot.is_fencing_off { super::fencing_setup(viewer) } else { View::Fencing.address() }) { (fencing) }
         }
     }
 }

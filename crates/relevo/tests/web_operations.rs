@@ -1,0 +1,42 @@
+//! The tasks of the person on call, in a real browser, for users with different permissions and in both languages.
+
+use std::path::PathBuf;
+
+use crate::browser::scripts;
+use crate::common::{Cluster, PASSWORD, cluster};
+
+const LANGUAGES: [&str; 2] = ["en", "es"];
+
+/// A cluster with CLUSTER_IP. On nodo1, `ana` has the write permission and `eva` only the read permission.
+fn with_team(name: &str) -> Option<(Cluster, (PathBuf, String))> {
+    let scripts = scripts()?;
+    let c = cluster(name, 2)?;
+    add_team(&c);
+    Some((c, scripts))
+}
+
+fn add_team(c: &Cluster) {
+    const PERMISSIONS: &str = r#"{"permissions": {"0": {"type": "user", "name": "ana", "allow": {"write": "1"}},
+        "1": {"type": "user", "name": "eva", "allow": {"read": "1"}}}}"#;
+    c.ok(
+        "nodo1",
+        &format!("for u in ana eva; do useradd $u -G haclient; echo $u:{PASSWORD} | chpasswd; done"),
+    );
+    let request =
+        format!("--data-urlencode 'json_data={PERMISSIONS}' http://localhost/remote/set_permissions");
+    assert_eq!(
+        c.ok("nodo1", &format!("curl -s --unix-socket /run/pcsd.socket {request}")),
+        "Permissions saved"
+    );
+}
+
+#[test]
+fn fencing_is_chosen_from_cards_in_five_clicks() {
+    let Some((c, scripts)) = with_team("page-cards") else { return };
+    for language in LANGUAGES {
+        c.browse(&scripts, &format!("fencing.mjs {language}"));
+        assert!(c.ok("nodo2", "pcs property config").contains("stonith-enabled=true"));
+        assert!(c.ok("nodo2", "pcs stonith config power").contains("fence_lab"));
+        c.ok("nodo1", "pcs property set stonith-enabled=false && pcs stonith delete power --force");
+    }
+}
