@@ -40,3 +40,30 @@ fn fencing_is_chosen_from_cards_in_five_clicks() {
         c.ok("nodo1", "pcs property set stonith-enabled=false && pcs stonith delete power --force");
     }
 }
+
+/// Replaces CLUSTER_IP with `vip`, which may run only where the file `/run/healthy` exists.
+fn add_virtual_ip(c: &Cluster, option: &str) {
+    for node in ["nodo1", "nodo2"] {
+        c.ok(node, "touch /run/healthy");
+    }
+    c.ok("nodo1", "pcs resource delete CLUSTER_IP");
+    c.ok(
+        "nodo1",
+        &format!("relevo vip add 172.31.0.100 {option} '/usr/bin/test -e /run/healthy' --timeout 30s --yes"),
+    );
+}
+
+#[test]
+fn undo_brings_a_removed_virtual_ip_back() {
+    let Some((c, scripts)) = with_team("page-undo") else { return };
+    add_virtual_ip(&c, "--require");
+    let configuration = || c.ok("nodo1", "cibadmin -Q -o configuration");
+    let before = configuration();
+    for language in LANGUAGES {
+        c.ok("nodo2", "relevo vip remove vip --yes");
+        c.ok("nodo2", "pcs resource create LATER ocf:pacemaker:Dummy --wait=60");
+        c.browse(&scripts, &format!("undo.mjs {language}"));
+        assert_eq!(configuration(), before);
+        c.until("the address is back", |c| c.holders().len() == 1);
+    }
+}

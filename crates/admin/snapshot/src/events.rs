@@ -165,7 +165,7 @@ pub(crate) fn of_entry(entry: &Entry, formatter: &mut Formatter) -> Option<Event
             };
             Some((node.clone(), what, failure.clone()))
         }
-        Logged::Changed { user, client, node, changes } => {
+        Logged::Changed { user, client, node, changes, .. } => {
             let what = EventKind::Configuration {
                 user: user.clone(),
                 client: client.clone(),

@@ -1,6 +1,7 @@
 //! Small components that the views share.
 
 use base::Role;
+use base::iso8601::Zone;
 use maud::{Markup, html};
 use snapshot::history::Severity;
 use snapshot::{Check, CheckState, Place, Resource};
@@ -221,7 +222,11 @@ pub fn pager(l: Language, filter: &Filter, pages: usize, view: fn(Filter) -> Vie
 
 /// The local date and time, such as `2026-12-24 18:00:00`.
 pub fn time_text(viewer: &Viewer, at_s: i64) -> String {
-    let then = viewer.zone.time(at_s);
+    zoned_time(viewer.zone, at_s)
+}
+
+pub fn zoned_time(zone: Zone, at_s: i64) -> String {
+    let then = zone.time(at_s);
     let ((year, month, day), (hour, minute, second)) = (then.calendar(), then.clock());
     format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}")
 }

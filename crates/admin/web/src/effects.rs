@@ -34,6 +34,16 @@ pub fn failed_checks(l: Language, outlook: &Outlook, cib: &xml::Document) -> Vec
     effects
 }
 
+/// The note of a preview that starts checks of a virtual IP, whose results cannot be known before.
+pub fn assumed_checks(l: Language) -> Effect {
+    let text = say!(
+        l,
+        "This assumes that the restored health checks pass on all nodes.",
+        "Se supone que las comprobaciones de salud restauradas se superan en todos los nodos."
+    );
+    Effect { text, is_loss: false }
+}
+
 /// Says why a node is unhealthy for a virtual IP, if it is.
 pub fn failed_check(l: Language, vip: &VirtualIp<'_>, node: &str) -> Option<String> {
     let id = vip.id;

@@ -27,7 +27,7 @@ mod tests;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
-pub use effects::{Effect, Plan, effects, failed_check, failed_checks};
+pub use effects::{Effect, Plan, assumed_checks, effects, failed_check, failed_checks};
 pub use form::Form;
 pub use graph::prepare_graph;
 pub use job::{Job, Progress};
@@ -35,7 +35,7 @@ pub use language::Language;
 pub use layout::{Sheet, document, live, login, view_alone};
 pub use panel::{Agent, Panel, Parameter};
 pub use permits::{Draft, Permit};
-pub use revisions::{Diff, Revision, Revisions};
+pub use revisions::{Diff, Reversal, Revision, Revisions};
 use snapshot::Snapshot;
 use snapshot::history::EventLog;
 pub use view::{Filter, LIVE, View};

@@ -101,7 +101,7 @@ impl Panel {
             form.set(slot.field.name, "");
         }
 
-        if action.about.is_some_and(|field| form.has(field.name)) {
+        if action.about.or(action.given.first().copied()).is_some_and(|field| form.has(field.name)) {
             form.set(FIXED, "yes");
         }
         if let Some(initial_values) = action.initial_values {

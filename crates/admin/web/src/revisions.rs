@@ -1,13 +1,22 @@
 //! Versions of the configuration, and the differences between them, without secrets.
 
 use base::diff;
+use base::iso8601::Zone;
 use cib_model::secrets::Secrets;
 use xml::Document;
+
+use crate::components::zoned_time;
+use crate::language::say;
+use crate::{Effect, Language, phrases};
 
 /// Unchanged lines that are shown around a change.
 const CONTEXT_LINES: usize = 3;
 /// The most lines of a diff that are shown.
 const LINES_MAX: usize = 3_000;
+/// The most changes of one command that are listed.
+pub(crate) const CHANGES_MAX: usize = 4;
+/// The most later commands that the preview of a restore lists.
+const LATER_MAX: usize = 10;
 
 /// A checkpoint or the current configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -22,7 +31,7 @@ pub struct Revision {
     pub user: String,
     pub client: String,
     pub node: String,
-    /// The name of the preceding checkpoint, and the changes since then as the event log stores them.
+    /// The name of the checkpoint before its last command, and the changes since then as the event log stores them.
     pub previous: Option<(String, Vec<String>)>,
 }
 
@@ -50,7 +59,7 @@ impl Revision {
 /// One page of the configuration history.
 #[derive(Debug, Clone, Default)]
 pub struct Revisions {
-    /// Newest first.
+    /// The state after each command, newest first.
     pub page: Vec<Revision>,
     /// The names of all revisions, newest first.
     pub names: Vec<String>,
@@ -58,6 +67,77 @@ pub struct Revisions {
 
 impl Revisions {
     pub const PAGE_SIZE: usize = 20;
+}
+
+/// What restoring a checkpoint would revert.
+#[derive(Debug, Clone, Default)]
+pub struct Reversal {
+    /// The state after each later command, newest first.
+    pub steps: Vec<Revision>,
+    /// The checkpoint was written in the middle of a command.
+    pub is_halfway: bool,
+}
+
+impl Reversal {
+    /// The command that is undone, and the later ones that are reverted with it.
+    pub fn effects(&self, l: Language, zone: Zone) -> Vec<Effect> {
+        let mut effects = Vec::new();
+        if self.is_halfway {
+            let text = say!(
+                l,
+                "This checkpoint was written in the middle of a command, so its configuration may be incomplete.",
+                "Este checkpoint se escribió en mitad de una orden, así que su configuración puede estar incompleta."
+            );
+            effects.push(Effect { text, is_loss: true });
+        }
+
+        let mut summaries = self.steps.iter().rev().filter_map(|step| step.summary(l, zone));
+        if let Some(first) = summaries.next() {
+            let text = say!(l, "Undoes the change {first}.", "Deshace el cambio {first}.");
+            effects.push(Effect { text, is_loss: false });
+        }
+        for later in summaries.by_ref().take(LATER_MAX) {
+            let text = say!(
+                l,
+                "Also reverts the later change {later}.",
+                "Revierte también el cambio posterior {later}."
+            );
+            effects.push(Effect { text, is_loss: true });
+        }
+        let more = summaries.count();
+        if more > 0 {
+            let text =
+                say!(l, "Further changes that it reverts: {more}.", "Otros cambios que revierte: {more}.");
+            effects.push(Effect { text, is_loss: true });
+        }
+        effects
+    }
+}
+
+impl Revision {
+    /// The author, time and changes of its command; `None` if that has left the configuration as it was.
+    fn summary(&self, l: Language, zone: Zone) -> Option<String> {
+        let user = &self.user;
+        let time = self.at_s.map(|at_s| zoned_time(zone, at_s)).unwrap_or_default();
+        let Some((_, changes)) = &self.previous else {
+            return Some(say!(
+                l,
+                "of {time}, next to a damaged checkpoint",
+                "del {time}, junto a un checkpoint dañado"
+            ));
+        };
+        if changes.is_empty() {
+            return None;
+        }
+
+        let mut listed: Vec<_> = changes.iter().take(CHANGES_MAX).map(|it| phrases::change(l, it)).collect();
+        if changes.len() > CHANGES_MAX {
+            let more = changes.len() - CHANGES_MAX;
+            listed.push(say!(l, "{more} more", "{more} más"));
+        }
+        let listed = listed.join("; ");
+        Some(say!(l, "by {user} at {time}: {listed}", "de {user} del {time}: {listed}"))
+    }
 }
 
 fn changes(old: &Document, new: &Document, secrets: &Secrets) -> Vec<String> {

@@ -169,7 +169,7 @@ impl Formatter {
                 let until = if is_back { " until the address was assigned again" } else { "" };
                 done(resource, operation, node, &seconds(*took_ms), &effect) + until
             }
-            Event::Changed { user, client, node, changes } => {
+            Event::Changed { user, client, node, changes, .. } => {
                 let changes: Vec<String> = self
                     .main_changes(changes)
                     .iter()
@@ -514,7 +514,7 @@ mod tests {
         let [user, client, node] = ["ana", "cibadmin", "n1"].map(str::to_string);
         let changes =
             ["primitive web removed", "rsc_order o1 created", "vip: ip=10.0.0.7"].map(str::to_string);
-        let event = Event::Changed { user, client, node, changes: changes.to_vec() };
+        let event = Event::Changed { user, client, node, changes: changes.to_vec(), connection: None };
         let texts = Formatter::default().format(&Entry { at_ms: 0, event, is_late: false, id: None });
         let expected = "ana on n1 (cibadmin) changed: resource web removed, order constraint o1 created, vip: ip=10.0.0.7";
         assert_eq!(texts, expected);
@@ -576,7 +576,13 @@ mod tests {
     #[test]
     fn a_recreated_resource_has_no_downtime() {
         let [user, client, node] = ["root", "pcs", "n1"].map(str::to_string);
-        let created = Event::Changed { user, client, node, changes: vec!["primitive web created".into()] };
+        let created = Event::Changed {
+            user,
+            client,
+            node,
+            changes: vec!["primitive web created".into()],
+            connection: None,
+        };
         let texts = format_all([
             (0, operation("web", "stop", "n1", 20)),
             (5_000, created),

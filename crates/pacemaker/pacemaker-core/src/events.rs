@@ -62,9 +62,9 @@ pub(crate) fn note_change(
     if !changes.is_empty() {
         let text = |name: &str| root.attr(name).unwrap_or("?").to_string();
         let (user, client, node) = (text("cib_user"), text("cib_clientname"), text("cib_delegated_from"));
-        shared
-            .outbox
-            .note_with_id(shared.cib.epochs().1.to_string(), Event::Changed { user, client, node, changes });
+        let connection = root.attr("cib_clientid").map(str::to_string);
+        let event = Event::Changed { user, client, node, changes, connection };
+        shared.outbox.note_with_id(shared.cib.epochs().1.to_string(), event);
         if let Some(event) = event_log::target_roles(before.document(), &shared.cib) {
             shared.outbox.note(event);
         }

@@ -1,19 +1,27 @@
 //! Predicts the effect of an operation: runs it on a copy of the CIB, and asks the scheduler.
 
+use std::collections::BTreeSet;
+
 use admin::fence_lint;
 use admin::store::{MemoryStore, Store, StoreError};
 use admin::{Env, Error, reports, resource};
 use base::iso8601::Zone;
+use cib_model::nvset::{self, SetKind};
+use cib_model::resource::Resource;
+use cib_model::{status, vip};
 use operations::{NodeOperation, Operation, Preview, ResourceOperation};
 use pacemaker_client::Place;
 use simulate::what_if::{self, Outlook, Scenario, Trial, live_quorum};
+use web::{Effect, Language};
 use xml::Document;
 
 use super::execute;
+use crate::web_pages::history::History;
 
 reports! {
     enum PreviewReport {
         FencingMisconfigured { finding: String } = Other("{finding}"),
+        HistoryUnreadable { reason: String } = Other("Unable to list the changes that would be reverted: {reason}"),
         SimulationFailed { reason: String } = Other("{reason}"),
     }
 }
@@ -63,7 +71,58 @@ fn changed<T>(
     Ok(copy.0.0)
 }
 
-pub(super) fn simulate(env: &mut Env<'_>, subject: Preview) -> Result<Outlook, Error> {
+/// The preview as sentences.
+pub(super) fn effects(env: &mut Env<'_>, subject: Preview, language: Language) -> Result<Vec<Effect>, Error> {
+    let cib = snapshot::secrets::masked(env.load()?.into());
+    let checkpoint = match &subject {
+        Preview::Operation(Operation::RestoreCheckpoint(number)) => Some(number.clone()),
+        _ => None,
+    };
+
+    let outlook = simulate(env, subject)?;
+    let mut effects = web::failed_checks(language, &outlook, &cib);
+    effects.extend(web::effects(language, &outlook));
+
+    if let Some(number) = checkpoint {
+        let unreadable = |reason| Error::failed(PreviewReport::HistoryUnreadable { reason });
+        let log = snapshot::log_files::entries().map_err(|error| unreadable(error.to_string()))?;
+        let live = env.load()?.into();
+        let reversal = History::read(env.paths, &live, &log).map_err(unreadable)?.reverted_by(&number);
+        if !new_checks(&live, &admin::checkpoint::read(env.paths, &number)?).is_empty() {
+            effects.push(web::assumed_checks(language));
+        }
+        effects.extend(reversal.effects(language, Zone::Local(sys::clock::utc_offset_s)));
+    }
+    Ok(effects)
+}
+
+/// The checks of virtual IPs that only `after` has.
+fn new_checks(before: &Document, after: &Document) -> BTreeSet<String> {
+    let checks = vip::all(after).into_iter().flat_map(|vip| vip.checks).map(|check| check.resource.id());
+    checks.filter(|id| Resource::find(before, id).is_none()).map(str::to_string).collect()
+}
+
+/// A check publishes its result only once it runs. Without one, the scheduler would count every node as unhealthy.
+fn assume_passing(checks: &BTreeSet<String>, cib: &mut Document) {
+    let owners = status::nodes(cib).filter(|node| node.is_online()).map(|node| node.element().id());
+    for node in owners.collect::<Vec<_>>() {
+        let id = format!("assumed-{}", cib.attr(node, "id").unwrap_or_default());
+        let owner = cib.child(node, "transient_attributes");
+        let owner = owner.unwrap_or_else(|| cib.append(node, "transient_attributes"));
+        let set = cib.append_with(owner, SetKind::Instance.element(), &[("id", &id)]);
+        for check in checks {
+            nvset::append_pair(
+                cib,
+                set,
+                &format!("{id}-{check}"),
+                check,
+                &vip::Level::Healthy.score().to_string(),
+            );
+        }
+    }
+}
+
+fn simulate(env: &mut Env<'_>, subject: Preview) -> Result<Outlook, Error> {
     let mut trial = Trial::new(env.load()?, sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s))
         .map_err(failed)?;
     let mut scenario = Scenario::default();
@@ -95,6 +154,11 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
         Operation::Node(node, NodeOperation::Drain) => {
             execute::drain(env, node.clone(), true)?;
             return apply(env, trial, Operation::Node(node, NodeOperation::Standby(true)));
+        }
+        operation @ Operation::RestoreCheckpoint(_) => {
+            let mut restored = changed(env, trial, |env| execute::run(env, operation))?;
+            assume_passing(&new_checks(trial.cib(), &restored), &mut restored);
+            restored
         }
         operation if operation.changes_only_cib() => changed(env, trial, |env| execute::run(env, operation))?,
         _ => return Err(StoreError::NeedsCluster.into()),

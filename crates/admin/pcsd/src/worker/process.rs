@@ -91,12 +91,7 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
         Request::Call(call) => api::call(&mut env, call),
         Request::Run(operation, force) => execute::run(&mut Env { force, is_strict: true, ..env }, operation),
         Request::Preview(subject, force, language) => {
-            let mut env = Env { force, is_strict: true, ..env };
-            let outlook = preview::simulate(&mut env, subject)?;
-            let mut effects =
-                web::failed_checks(language, &outlook, &snapshot::secrets::masked(env.load()?.into()));
-            effects.extend(web::effects(language, &outlook));
-            Ok(json!(effects))
+            Ok(json!(preview::effects(&mut Env { force, is_strict: true, ..env }, subject, language)?))
         }
         Request::PlanProtection(request, language) => {
             let proposal = procedures::protect::propose(&mut env, &request)?;

@@ -120,6 +120,21 @@ actions! {
     )
     .about(WARNING);
 
+    /// Restores the checkpoint from before a command.
+    pub static UNDO: Action = Action::new(
+        "undo",
+        ("Undo", "Deshacer"),
+        Privilege::Restore,
+        &[Fixed("pcs config checkpoint restore"), Required(CHECKPOINT)],
+        |form| Operation::RestoreCheckpoint(form.text(CHECKPOINT)),
+    )
+    .given(&[CHECKPOINT])
+    .replaces_configuration()
+    .note(
+        "Returns the whole CIB configuration to its state before this command. Files such as corosync.conf stay as they are.",
+        "Devuelve toda la configuración de la CIB a su estado anterior a esta orden. Los archivos como corosync.conf no cambian.",
+    );
+
     /// A checkpoint contains ACLs as well as resources.
     pub static RESTORE: Action = Action::new(
         "restore",

@@ -1,16 +1,16 @@
-//! The configuration history: the checkpoints of this node, and the difference between two of them.
+//! The configuration history: one row for each command, and the difference between two checkpoints.
 
 use maud::{Markup, html};
 
 use super::unavailable;
-use crate::actions::cluster::{CHECKPOINT, RESTORE};
-use crate::components::{act_named, link, pager, select, tabs, time};
+use crate::actions::cluster::{CHECKPOINT, RESTORE, UNDO};
+use crate::components::{act, act_named, link, pager, select, tabs, time};
 use crate::language::say;
-use crate::revisions::Line;
+use crate::revisions::{CHANGES_MAX, Line};
 use crate::{Details, Diff, Filter, LIVE, Language, Revision, Revisions, View, Viewer, phrases};
 
-/// The most changes in one row of the list.
-const CHANGES_MAX: usize = 4;
+/// The client name of the controller, whose own changes record the members and its version.
+const CONTROLLER: &str = "crmd";
 
 fn name(l: Language, name: &str) -> String {
     if name == LIVE { say!(l, "Current", "Actual") } else { format!("Checkpoint {name}") }
@@ -35,20 +35,20 @@ pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
         (tabs(viewer, view))
         @if let Details::Revisions(revisions) = &viewer.details {
             section.panel {
-                (compare(l, &revisions.names))
-                table {
+                table.history {
                     thead { tr {
-                        th { (l.say("Version", "Versión")) } th { (l.say("Time", "Fecha")) } th { (l.say("Changed by", "Modificado por")) }
-                        th { (l.say("Changes", "Cambios")) } th { span.unseen { (l.say("Actions", "Acciones")) } }
+                        th { (l.say("Time", "Fecha")) } th { (l.say("Changes", "Cambios")) }
+                        th { (l.say("Changed by", "Modificado por")) } th { span.unseen { (l.say("Actions", "Acciones")) } }
                     } }
-                    tbody { @for revision in &revisions.page { (row(revision, viewer)) } }
+                    tbody { @for revision in &revisions.page { (row(revision, view, viewer)) } }
                 }
                 (pager(l, filter, revisions.names.len().div_ceil(Revisions::PAGE_SIZE), View::Checkpoints))
             }
+            (compare(l, &revisions.names))
             p.soft {
                 (l.say(
-                    "Each node keeps its own checkpoints. Changes in quick succession can share one; it then names the author of the last. ",
-                    "Cada nodo guarda sus propios checkpoints. Varios cambios seguidos pueden compartir uno, que indica entonces el autor del último. ",
+                    "Each node keeps its own checkpoints. Commands in quick succession can share a row, which then names the author of the last. ",
+                    "Cada nodo guarda sus propios checkpoints. Varias órdenes seguidas pueden compartir una fila, que indica entonces el autor de la última. ",
                 ))
                 (link(&View::Events(Filter { show: "configuration".into(), ..Filter::default() }), l.say("The event log lists every change.", "El registro de eventos incluye todos los cambios.")))
             }
@@ -75,25 +75,27 @@ fn compare(l: Language, names: &[String]) -> Markup {
     }
 }
 
-fn row(revision: &Revision, viewer: &Viewer) -> Markup {
+fn row(revision: &Revision, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {
         tr {
-            th.tight scope="row" { (name(l, &revision.name)) " " small { (revision.version) } }
-            td.tight { @if let Some(at_s) = revision.at_s { (time(viewer, at_s)) } }
-            td { (author(l, revision)) }
+            th.tight scope="row" { @if let Some(at_s) = revision.at_s { (time(viewer, at_s)) } br; small { (name(l, &revision.name)) } }
             td {
-                @if let Some((_, changes)) = &revision.previous {
-                    ul { @for change in changes.iter().take(CHANGES_MAX) { li { (phrases::change(l, change)) } } }
-                    @if changes.len() > CHANGES_MAX { "…" }
-                    @if changes.is_empty() { span.soft { (l.say("None", "Ninguno")) } }
+                @match &revision.previous {
+                    Some((_, changes)) if changes.is_empty() => span.soft { (l.say("No lasting change", "Ningún cambio duradero")) },
+                    Some((_, changes)) => ul {
+                        @for change in changes.iter().take(CHANGES_MAX) { li { (phrases::change(l, change)) } }
+                        @if changes.len() > CHANGES_MAX { @let more = changes.len() - CHANGES_MAX; li.soft { (say!(l, "{more} more", "{more} más")) } }
+                    },
+                    None => span.soft { (l.say("The state before it is not available", "El estado anterior no está disponible")) },
                 }
             }
+            td { (author(l, revision)) }
             td.buttons {
-                @if let Some((previous, _)) = &revision.previous {
+                @if let Some((previous, _)) = revision.previous.as_ref().filter(|(_, changes)| !changes.is_empty()) {
                     a.a href=(View::Diff(previous.clone(), revision.name.clone()).address()) aria-label={ "Diff: " (name(l, &revision.name)) } { "Diff" }
+                    @if revision.client != CONTROLLER { (act(viewer, view, &UNDO, &[(CHECKPOINT, previous)])) }
                 }
-                (restore(revision, viewer))
             }
         }
     }
