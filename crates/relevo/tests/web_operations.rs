@@ -67,3 +67,25 @@ fn undo_brings_a_removed_virtual_ip_back() {
         c.until("the address is back", |c| c.holders().len() == 1);
     }
 }
+
+#[test]
+fn every_section_is_one_click_away_and_plain_http_is_redirected() {
+    let Some((c, scripts)) = with_team("page-menu") else { return };
+    for language in LANGUAGES {
+        c.browse(&scripts, &format!("navigation.mjs {language}"));
+    }
+
+    let plain = |options: &str, path: &str| {
+        c.ok(
+            "host",
+            &format!(
+                "curl -s -w '%{{http_code}} %{{redirect_url}}' {options} http://nodo1.example.com:2224{path}"
+            ),
+        )
+    };
+    for path in ["/", "/healthz", "/manage/node?id=n1"] {
+        assert_eq!(plain("", path), format!("307 https://nodo1.example.com:2224{path}"));
+    }
+    let login = format!("-d username=hacluster -d password={PASSWORD}");
+    assert_eq!(plain(&login, "/remote/auth"), "This port requires HTTPS.\n400 ");
+}

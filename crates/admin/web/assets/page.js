@@ -117,10 +117,6 @@ if (age) {
       checkSession();
     }
   }, 250);
-  // On a phone, the navigation is wider than the screen.
-  for (const here of document.querySelectorAll("nav [aria-current]")) {
-    if (here instanceof HTMLElement) here.parentElement.scrollLeft = here.offsetLeft - here.parentElement.clientWidth / 2;
-  }
   // Without a script, the dialog is open but not modal.
   const dialog = document.querySelector("dialog");
   if (dialog.open) {

@@ -136,6 +136,7 @@ pub fn tabs(viewer: &Viewer, view: &View) -> Markup {
             vec![
                 (View::Resources(all()), l.say("List", "Lista")),
                 (View::Graph(all()), l.say("Dependency graph", "Grafo de dependencias")),
+                (View::Constraints(all()), l.say("Constraints", "Restricciones")),
             ]
         }
         View::Nodes => vec![
@@ -148,21 +149,19 @@ pub fn tabs(viewer: &Viewer, view: &View) -> Markup {
         ],
         View::Events(_) => vec![
             (View::Events(all()), l.say("Event log", "Registro de eventos")),
-            (View::Incidents(all()), l.say("Incidents", "Incidentes")),
             (View::Timeline(all()), l.say("Timeline", "Cronología")),
             (View::Checkpoints(all()), l.say("Configuration history", "Historial de configuración")),
         ],
-        _ => vec![
+        View::Settings(_) => vec![
             (View::Settings(all()), l.say("Properties", "Propiedades")),
-            (View::Notifications, l.say("Notifications", "Notificaciones")),
             (View::Permissions, l.say("Permissions", "Permisos")),
             (View::Access, l.say("ACLs", "ACL")),
             (View::Clusters, l.say("Other clusters", "Otros clústeres")),
         ],
+        _ => return html! {},
     };
     let current = match view {
         View::Failover(_) => View::Timeline(all()).path(),
-        View::Incident(_) => View::Incidents(all()).path(),
         View::Diff(..) => View::Checkpoints(all()).path(),
         _ => view.path(),
     };

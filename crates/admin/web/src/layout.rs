@@ -129,9 +129,10 @@ fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
         (View::Overview, l.say("Overview", "Resumen")),
         (View::Resources(Filter::default()), l.say("Resources", "Recursos")),
         (View::Nodes, l.say("Nodes", "Nodos")),
-        (View::Constraints(Filter::default()), l.say("Constraints", "Restricciones")),
         (View::Fencing, "Fencing"),
-        (View::Events(Filter::default()), l.say("Events", "Eventos")),
+        (View::Incidents(Filter::default()), l.say("Incidents", "Incidentes")),
+        (View::Notifications, l.say("Notifications", "Notificaciones")),
+        (View::Events(Filter::default()), l.say("History", "Historial")),
         (View::Settings(Filter::default()), l.say("Settings", "Configuración")),
     ];
     let other = l.other();

@@ -251,20 +251,20 @@ impl View {
     pub(crate) fn navigation_entry(&self) -> View {
         let all = Filter::default();
         match self {
-            View::Resources(_) | View::Resource(_) | View::Graph(_) => View::Resources(all),
+            View::Resources(_)
+            | View::Resource(_)
+            | View::Graph(_)
+            | View::Constraints(_)
+            | View::Constraint(_) => View::Resources(all),
             View::Node(_) | View::Log(..) | View::Daemons => View::Nodes,
-            View::Constraints(_) | View::Constraint(_) => View::Constraints(all),
             View::Watchdogs => View::Fencing,
+            View::Incidents(_) | View::Incident(_) => View::Incidents(all),
             View::Events(_)
             | View::Timeline(_)
             | View::Failover(_)
             | View::Checkpoints(_)
-            | View::Incidents(_)
-            | View::Incident(_)
             | View::Diff(..) => View::Events(all),
-            View::Settings(_) | View::Notifications | View::Access | View::Permissions | View::Clusters => {
-                View::Settings(all)
-            }
+            View::Settings(_) | View::Access | View::Permissions | View::Clusters => View::Settings(all),
             other => other.clone(),
         }
     }

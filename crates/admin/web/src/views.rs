@@ -50,7 +50,7 @@ pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Mark
         (_, ClusterState::Stopped(stopped)) => start::stopped(stopped, view, viewer),
         (_, ClusterState::New) => start::new(view, viewer),
 
-        (View::Overview, Running(running)) => overview::render(&running.snapshot, view, viewer),
+        (View::Overview, Running(running)) => overview::render(running, view, viewer),
         (View::Resources(filter), Running(running)) => {
             resources::render(&running.snapshot, filter, view, viewer)
         }
@@ -60,9 +60,9 @@ pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Mark
         (View::Node(name), Running(running)) => nodes::one(&running.snapshot, name, view, viewer),
         (View::Constraints(filter), Running(running)) => constraints::list(running, filter, view, viewer),
         (View::Constraint(id), Running(running)) => constraints::one(running, id, view, viewer),
-        (View::Incidents(filter), Running(_)) => incidents::list(filter, view, viewer),
+        (View::Incidents(filter), Running(running)) => incidents::list(running, filter, view, viewer),
         (View::Incident(id), Running(_)) => incidents::one(id, view, viewer),
-        (View::Notifications, Running(running)) => notifications::render(&running.snapshot, view, viewer),
+        (View::Notifications, Running(running)) => notifications::render(running, view, viewer),
         (View::Fencing, Running(running)) => fencing::render(&running.snapshot, view, viewer),
         (View::Events(filter), Running(running)) => events::render(&running.snapshot, filter, view, viewer),
         (View::Timeline(filter), Running(running)) => {

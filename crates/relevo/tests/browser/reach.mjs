@@ -64,7 +64,7 @@ await page.getByRole("heading", { name: "Recursos" }).waitFor();
 await open("/manage/nodes");
 await page.getByRole("heading", { name: "Nodos" }).waitFor();
 // The URLs of earlier releases keep working.
-for (const [path, name] of [["rules", "Restricciones"], ["story", "Eventos"]]) {
+for (const [path, name] of [["rules", "Restricciones"], ["story", "Historial"]]) {
   await open(`/manage/${path}`);
   await page.getByRole("heading", { name }).waitFor();
 }

@@ -18,6 +18,7 @@ use tokio::task::AbortHandle;
 
 use crate::auth::access::SUPERUSER;
 use crate::http::certificate::TlsConfig;
+use crate::http::redirect;
 use crate::log::Log;
 
 /// The maximum number of open connections.
@@ -155,7 +156,17 @@ pub async fn serve(listener: TcpListener, tls: TlsConfig, router: Router, connec
         };
         let (acceptor, log) = (tls.acceptor(), log.clone());
         connections.welcome(peer.clone(), router.clone(), |router| async move {
-            serve_connection(acceptor.accept(stream), router, &peer, &log, REQUEST_TIMEOUT).await;
+            let mut first = [0];
+            match tokio::time::timeout(REQUEST_TIMEOUT, stream.peek(&mut first)).await {
+                Err(_) => log_silence(&peer, &log, REQUEST_TIMEOUT),
+                Ok(Ok(1)) if first != [redirect::TLS_HANDSHAKE] => {
+                    serve_connection(async { Ok(stream) }, redirect::router(), &peer, &log, REQUEST_TIMEOUT)
+                        .await;
+                }
+                Ok(_) => {
+                    serve_connection(acceptor.accept(stream), router, &peer, &log, REQUEST_TIMEOUT).await
+                }
+            }
         });
     }
 }
@@ -178,12 +189,12 @@ async fn serve_connection(
     };
     // The browsers of logged-in users keep idle connections, which is normal.
     if is_slow && peer.user.get().is_none() {
-        log.info(&format!(
-            "connection from {}: no request within {} s, closed",
-            peer.address,
-            wait_timeout.as_secs()
-        ));
+        log_silence(peer, log, wait_timeout);
     }
+}
+
+fn log_silence(peer: &Peer, log: &Log, waited: Duration) {
+    log.info(&format!("connection from {}: no request within {} s, closed", peer.address, waited.as_secs()));
 }
 
 /// Opens the local socket, which root and the cluster's user and group may use.

@@ -31,7 +31,7 @@ fn restore(revision: &Revision, viewer: &Viewer) -> Markup {
 pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {
-        div.title { h1 { (l.say("Events", "Eventos")) } }
+        div.title { h1 { (l.say("History", "Historial")) } }
         (tabs(viewer, view))
         @if let Details::Revisions(revisions) = &viewer.details {
             section.panel {

@@ -15,7 +15,7 @@ use crate::actions::constraints::{
 use crate::actions::fields::RESOURCE;
 use crate::components::{
     act, act_named, filter_form, link, match_count, menu, pager, pill, places, resource_link, select,
-    state_of,
+    state_of, tabs,
 };
 use crate::phrases::{self, Tone};
 use crate::{Filter, Language, Running, View, Viewer};
@@ -79,9 +79,9 @@ pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Vie
     html! {
         div.title {
             h1 { (l.say("Constraints", "Restricciones")) }
-            a.a href=(View::Graph(Filter::default()).address()) { (l.say("Dependency graph", "Grafo de dependencias")) }
             (add_menu(None, view, viewer))
         }
+        (tabs(viewer, view))
         section.panel {
             div.tools {
                 (filter_form(l, view, filter, select("show", l.say("Type", "Tipo"), &filter.show, &types)))

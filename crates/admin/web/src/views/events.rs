@@ -44,7 +44,7 @@ pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: 
     ];
     let controls = html! { (select("show", l.say("Severity or type", "Gravedad o tipo"), &filter.show, &kinds)) (node_select(l, filter, &snapshot.nodes)) };
     html! {
-        div.title { h1 { (l.say("Events", "Eventos")) } }
+        div.title { h1 { (l.say("History", "Historial")) } }
         (tabs(viewer, view))
         section.panel {
             div.tools { (filter_form(l, view, filter, controls)) (match_count(l, matching.len(), all.len())) }

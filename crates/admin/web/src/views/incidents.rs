@@ -9,12 +9,12 @@ use super::{missing, unavailable};
 use crate::advice::fix;
 use crate::components::{
     agent_errors, event_list, filter_form, folded_rows, link, match_count, pager, pill, resource_link,
-    select, tabs, time,
+    select, time,
 };
 use crate::language::say;
 use crate::phrases::{Tone, capitalized};
 use crate::translate::Translate;
-use crate::{Details, Filter, Language, View, Viewer};
+use crate::{Details, Filter, Language, Running, View, Viewer};
 
 const PAGE_SIZE: usize = 25;
 /// A report folds a longer list of events.
@@ -50,11 +50,11 @@ fn state(l: Language, incident: &Incident) -> Markup {
     }
 }
 
-pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let heading = html! {
-        div.title { h1 { (l.say("Incidents", "Incidentes")) } a.a href=(View::Notifications.address()) { (l.say("Notifications", "Notificaciones")) } }
-        (tabs(viewer, view))
+        div.title { h1 { (l.say("Incidents", "Incidentes")) } }
+        (super::notifications::unnotified(running, viewer))
     };
     let Details::Events(log) = &viewer.details else { return html! { (heading) (unavailable(viewer)) } };
     let text = |one: &Incident| {
@@ -108,7 +108,6 @@ pub(super) fn one(id: &str, view: &View, viewer: &Viewer) -> Markup {
         incident.entries.iter().filter_map(|index| log.events.get(*index)?.as_ref()).collect();
     html! {
         div.title { h1 { (title(l, incident)) } (state(l, incident)) }
-        (tabs(viewer, view))
         section.panel {
             dl {
                 dt { (name) } dd { code { (incident.id) } }

@@ -7,11 +7,12 @@ use snapshot::Snapshot;
 use crate::actions::notifications::{
     NOTIFY_CHAT, NOTIFY_MAIL, NOTIFY_REMOVE, NOTIFY_SCRIPT, NOTIFY_TEST, NOTIFY_WEBHOOK,
 };
-use crate::components::{act, act_on, pill, tabs, time};
+use crate::components::{act, act_on, pill, time};
 use crate::phrases::Tone;
-use crate::{View, Viewer};
+use crate::{Language, Running, View, Viewer};
 
-pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup {
+    let snapshot = &running.snapshot;
     let l = viewer.language;
     let channels = [
         (&NOTIFY_MAIL, l.say("Through an SMTP server or sendmail.", "Mediante un servidor SMTP o sendmail.")),
@@ -24,7 +25,6 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     ];
     html! {
         div.title { h1 { (l.say("Notifications", "Notificaciones")) } }
-        (tabs(viewer, view))
         p.soft { (l.say(
             "Each target is told what caused an incident, and when it has ended.",
             "Cada destino recibe la causa de un incidente y el aviso de que ha terminado.",
@@ -32,7 +32,8 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         section.panel {
             h2 { (l.say("Targets", "Destinos")) }
             ul.rows { @for target in &snapshot.notification_targets { (row(snapshot, target, view, viewer)) } }
-            @if snapshot.notification_targets.is_empty() { p.soft { (l.say("No targets.", "No hay destinos.")) } }
+            @if notifies_no_one(running, viewer) { p.caution { (no_one(l)) } }
+            @else if snapshot.notification_targets.is_empty() { p.soft { (l.say("No targets.", "No hay destinos.")) } }
         }
         @if viewer.rights.allow(privileges::Privilege::Configure) {
             section.panel {
@@ -40,6 +41,40 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                 div.tiles { @for (action, text) in channels { div { (act(viewer, view, action, &[])) p { small { (text) } } } } }
             }
         }
+    }
+}
+
+/// Whether there is neither an enabled target nor an alert of Pacemaker's own kind. ACLs may hide both.
+fn notifies_no_one(running: &Running, viewer: &Viewer) -> bool {
+    let targets = &running.snapshot.notification_targets;
+    let section = running.cib.root_element().path(&["configuration", "alerts"]);
+    // Each target is stored as an alert.
+    let alerts = section.map_or(0, |section| section.children_named("alert").count());
+    viewer.rights.reads_whole_cib
+        && alerts == targets.len()
+        && targets.iter().all(|target| !target.is_enabled)
+}
+
+fn no_one(l: Language) -> &'static str {
+    l.say(
+        "The cluster would notify no one of an incident.",
+        "El clúster no avisaría a nadie de un incidente.",
+    )
+}
+
+/// The notice that no one would be notified, if that is so.
+pub(super) fn unnotified(running: &Running, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    // The element is always there, so that a live update finds those after it in their places.
+    html! {
+        div { @if notifies_no_one(running, viewer) {
+            div.notice.quiet #unnotified {
+                p { (no_one(l)) }
+                @if viewer.rights.permit(&NOTIFY_MAIL) {
+                    a.a href=(View::Notifications.address()) { (l.say("Add a target", "Añadir un destino")) }
+                }
+            }
+        } }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The cluster at a glance: its picture, and each problem once with its remedy.
 
 use maud::{Markup, html};
-use snapshot::{EventKind, Severity, Snapshot, Topic};
+use snapshot::{EventKind, Severity, Topic};
 
 use crate::actions::fields::{AGENT, ID};
 use crate::actions::resources::CREATE;
@@ -11,13 +11,14 @@ use crate::components::{act, act_named, agent_errors, link, recent_events, time}
 use crate::language::say;
 use crate::phrases::Tone;
 use crate::translate::Translate;
-use crate::{Filter, View, Viewer};
+use crate::{Filter, Running, View, Viewer};
 
 const EVENTS_MAX: usize = 5;
 /// Further problems, warnings or details of an incident are folded.
 const UNFOLDED_MAX: usize = 3;
 
-pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup {
+    let snapshot = &running.snapshot;
     let events = snapshot.events.iter().filter(|it| !matches!(it.what, EventKind::Configuration { .. }));
     let events: Vec<_> = events.take(EVENTS_MAX).collect();
     let topics = snapshot.digest(viewer.now_ms(), viewer.zone);
@@ -31,6 +32,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         @if snapshot.resources.iter().all(|one| one.is_fence_device) { (first_steps(view, viewer)) }
         div.notices #incidents { (list(|it| it.severity == Severity::Notice && !it.is_warning())) }
         div.notices { (list(|it| it.is_warning())) }
+        (super::notifications::unnotified(running, viewer))
         (recent_events(viewer, &events, EVENTS_MAX, Filter::default()))
     }
 }

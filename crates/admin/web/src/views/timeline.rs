@@ -67,7 +67,7 @@ struct Chart<'a> {
 pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {
-        div.title { h1 { (l.say("Events", "Eventos")) } }
+        div.title { h1 { (l.say("History", "Historial")) } }
         (tabs(viewer, view))
         @match &viewer.details {
             Details::Events(log) => (content(snapshot, log, filter, view, viewer)),
