@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::browser::scripts;
-use crate::common::{Cluster, PASSWORD, cluster};
+use crate::common::{Cluster, PASSWORD, cluster, machines};
 
 const LANGUAGES: [&str; 2] = ["en", "es"];
 
@@ -88,4 +88,44 @@ fn every_section_is_one_click_away_and_plain_http_is_redirected() {
     }
     let login = format!("-d username=hacluster -d password={PASSWORD}");
     assert_eq!(plain(&login, "/remote/auth"), "This port requires HTTPS.\n400 ");
+}
+
+#[test]
+fn the_page_of_a_virtual_ip_has_its_moves_and_changes_its_nodes() {
+    const BOTH: &str = "nodo1.example.com nodo2.example.com";
+    let Some(scripts) = scripts() else { return };
+    let Some(c) = machines("page-vip", 3) else { return };
+    for node in ["nodo1", "nodo2", "nodo3"] {
+        c.ok(node, &format!("echo hacluster:{PASSWORD} | chpasswd && touch /run/healthy"));
+        c.until("pcsd answers", |c| c.run(node, "curl -sk https://127.0.0.1:2224/login").0 == 0);
+    }
+    c.ok("nodo1", &format!("pcs host auth {BOTH} -u hacluster -p {PASSWORD}"));
+    c.ok("nodo1", &format!("pcs cluster setup pair {BOTH} --start --enable --wait=120 totem token=3000"));
+    c.ok(
+        "nodo1",
+        "pcs property set stonith-enabled=false && pcs resource create CLUSTER_IP ocf:pacemaker:Dummy",
+    );
+    add_team(&c);
+    add_virtual_ip(&c, "--check");
+
+    // Each node in turn loses the address to its check.
+    for _ in 0..2 {
+        let holder = c.holders().concat();
+        c.ok(&holder, "rm /run/healthy");
+        c.until("the address has moved", |c| c.holders().len() == 1 && c.holders().concat() != holder);
+        c.ok(&holder, "touch /run/healthy");
+        c.until("the incident has ended", |c| {
+            let incidents = c.ok("nodo1", "relevo incidents");
+            incidents.contains(" resolved ") && !incidents.contains(" open ")
+        });
+    }
+
+    let members = || c.ok("nodo2", "grep -c ring0_addr /etc/corosync/corosync.conf");
+    for (language, host) in LANGUAGES.into_iter().zip(["nodo3.example.com", "172.31.0.13"]) {
+        c.ok("nodo1", "pcs resource disable vip-check-clone");
+        c.browse(&scripts, &format!("virtual-ip.mjs {language} {host}"));
+        assert_eq!(members(), "2\n");
+        assert_ne!(c.run("nodo3", "test -e /etc/corosync/corosync.conf").0, 0);
+        assert_eq!(c.holders().len(), 1);
+    }
 }

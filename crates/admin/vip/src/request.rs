@@ -426,6 +426,7 @@ impl Request {
         let mut options = vec![
             ("id", texts(&self.id)),
             ("nodes", texts((!self.nodes.is_empty()).then(|| self.nodes.join(",")))),
+            ("remove-node", texts(&self.removed_nodes)),
             ("interface", texts(&self.interface)),
             ("track-interface", texts(&self.tracked)),
         ];

@@ -14,7 +14,7 @@ pub use parameters::{Agent, Parameter};
 
 use crate::actions::fields::{AGENT, ID, NAME, NODE, RESOURCE, VALUE};
 use crate::actions::resources::{INTERVAL, META, MOVE_KEEP, TIMEOUT};
-use crate::actions::{Action, Command, Input, Override, PARAMETER_PREFIX, Sequel, Slot, Values, Work};
+use crate::actions::{Action, Command, Field, Input, Override, PARAMETER_PREFIX, Sequel, Slot, Values, Work};
 use crate::components::act_named;
 use crate::language::say;
 use crate::{Effect, Filter, Form, Language, Plan, Running, View, Viewer};
@@ -97,7 +97,7 @@ impl Panel {
     ) -> Panel {
         // A preview runs the health check and the agent's validation, so a link from another site must not supply their input.
         form.retain(|name| !name.starts_with(PARAMETER_PREFIX));
-        for slot in action.slots().iter().filter(|slot| slot.field.is_run_by_preview) {
+        for slot in action.slots().iter().filter(|slot| slot.field.must_be_typed) {
             form.set(slot.field.name, "");
         }
 
@@ -319,6 +319,9 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
         slot.field.input == Input::Card || (is_from_link && panel.form.has(FIXED) && !action.creates())
     };
     let (chosen, asked): (Vec<Slot>, Vec<Slot>) = action.slots().into_iter().partition(is_chosen);
+    // The command need not have the object of the action.
+    let mut hidden: Vec<&Field> = chosen.iter().map(|slot| slot.field).collect();
+    hidden.extend(action.about.filter(|about| action.slots().iter().all(|slot| slot.field != *about)));
     let has_fields = !asked.is_empty() || panel.agent.is_some() || action.logs_in();
     let needs_agent = action.creates() && panel.agent.is_none();
     // The fields that follow the parameters in the command follow them in the form.
@@ -345,7 +348,7 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                 input type="hidden" name="back" value=(view.address());
                 input type="hidden" name="seen" value=(panel.seen);
                 input type="hidden" name=(FIXED) value=(panel.form.text(FIXED));
-                @for Slot { field, .. } in chosen { input type="hidden" name=(field.name) value=(panel.form.text(field.name)); }
+                @for field in hidden { input type="hidden" name=(field.name) value=(panel.form.text(field.name)); }
                 @for slot in first { (input(l, panel, *slot, snapshot)) }
                 (parameters::render(l, panel, snapshot))
                 @if !needs_agent { @for slot in last { (input(l, panel, *slot, snapshot)) } }

@@ -110,7 +110,7 @@ fn a_reader_has_no_controls(o: &OnCall) {
          pcs acl role create reader read xpath /cib; pcs acl user create eva reader; pcs acl enable",
     );
     o.c.ok("host", &web("eva", "-d username=eva -d password=pw", "login"));
-    o.until_says("host", &web("eva", "", "manage/resource?id=vip"), &["Health on each node", "!do="]);
+    o.until_says("host", &web("eva", "", "manage/resource?id=vip"), &["Nodes and checks", "!do="]);
     o.until_says(
         "host",
         &web("eva", "-d do=notify-test -d target=notify-webhook", "manage/do"),

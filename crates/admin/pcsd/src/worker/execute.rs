@@ -388,9 +388,7 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
         }
         C::DisableSbd => sbd::disable(env),
         C::AddVirtualIp(mut request) => {
-            if !request.nodes.is_empty() && !env.paths.has_cluster() {
-                request.nodes = admin::host::store_node_names(env, &request.nodes)?;
-            }
+            name_new_nodes(env, &mut request)?;
             let plan = vip::plan(env, &request)?;
             vip::apply(env, &plan, vip::Detail::Brief)
         }
@@ -406,6 +404,30 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
             protect::apply(env, &plan).map(drop)
         }
     }
+}
+
+/// A host that is given by its address becomes a node under its own name, as on the command line.
+fn name_new_nodes(env: &mut Env<'_>, request: &mut vip::Request) -> Result<(), Error> {
+    let Some(conf) = cluster::conf::find(env.paths)? else {
+        if !request.nodes.is_empty() {
+            request.nodes = host::store_node_names(env, &request.nodes)?;
+        }
+        return Ok(());
+    };
+
+    let members = conf.node_labels();
+    for given in std::mem::take(&mut request.nodes) {
+        let mut name = given.clone();
+        if let Some(address) = given.parse().ok().filter(|_| !members.contains(&given)) {
+            name = host::store_node_names(env, &[given])?.concat();
+            request.node_addresses.insert(name.clone(), address);
+        }
+        // The address may be that of a member, which is then readmitted.
+        if !request.nodes.contains(&name) {
+            request.nodes.push(name);
+        }
+    }
+    Ok(())
 }
 
 fn on_local_files(env: &mut Env<'_>, operation: LocalOperation) -> Result<Value, Error> {

@@ -20,8 +20,8 @@ pub struct Field {
     pub(crate) hint: Label,
     /// What a command shows in place of the value, if that is a secret.
     pub(crate) mask: Option<&'static str>,
-    /// Whether a preview runs the value as a program, so that a link from another site must not supply it.
-    pub(crate) is_run_by_preview: bool,
+    /// Whether the user must type the value. A link, which may come from another site, cannot supply it.
+    pub(crate) must_be_typed: bool,
 }
 
 /// The kind of input control.
@@ -58,7 +58,7 @@ impl Field {
             preset: "",
             hint: ("", ""),
             mask: None,
-            is_run_by_preview: false,
+            must_be_typed: false,
         }
     }
 
@@ -78,8 +78,9 @@ impl Field {
         Field { mask: Some(mask), ..self }
     }
 
-    pub(super) const fn run_by_preview(self) -> Field {
-        Field { is_run_by_preview: true, ..self }
+    /// For a confirmation, or a program that the preview runs.
+    pub(super) const fn typed(self) -> Field {
+        Field { must_be_typed: true, ..self }
     }
 }
 

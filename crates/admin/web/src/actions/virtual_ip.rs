@@ -3,17 +3,25 @@
 use cib_model::vip::{Part, VirtualIp};
 use operations::{ClusterOperation as C, Operation};
 use privileges::Privilege;
+use snapshot::NodeKind;
 use vip::Request;
 
 use super::Argument::{Fixed, Named, NamedOptional, Optional, Required};
 use super::fields::{NODE, RESOURCE};
 use super::{Action, Field, Input, Sequel, Values};
+use crate::language::say;
 use crate::{Language, failed_check};
 
 pub const HOSTS: &Field = &Field::new("hosts", ("Hosts", "Equipos")).hint(
     "Their names or addresses, separated by spaces. Include this host.",
     "Sus nombres o direcciones, separados por espacios. Incluya este equipo.",
 );
+const HOST: &Field = &Field::new("host", ("Name or address of the host", "Nombre o dirección del equipo"));
+const REMOVED_NODE: &Field = &Field::new(
+    "remove-node",
+    ("To confirm, type the name of the node", "Para confirmar, escriba el nombre del nodo"),
+)
+.typed();
 const IP: &Field = &Field::new("ip", ("Address", "Dirección")).hint(
     "An unused address in the network of the nodes, such as 192.0.2.10/24.",
     "Una dirección libre de la red de los nodos, como 192.0.2.10/24.",
@@ -26,7 +34,7 @@ const CHECK: &Field = &Field::new("check", ("Health check (optional)", "Comproba
     .hint(
         "http://localhost/health, tcp://localhost:443 or the path of a script. It is tried on every node first.",
         "http://localhost/health, tcp://localhost:443 o la ruta de un script. Se prueba antes en todos los nodos.",
-    ).run_by_preview();
+    ).typed();
 const GATEWAY: &Field = &Field::new(
     "gateway",
     ("Gateway that the node must reach (optional)", "Puerta de enlace que el nodo debe alcanzar (opcional)"),
@@ -117,6 +125,52 @@ actions! {
         "The cluster has no fencing, so nodes that lose contact can both hold the address. Configure fencing before you add a database or shared storage.",
         "El clúster no tiene fencing, así que dos nodos que pierden el contacto pueden tener ambos la dirección. Configure el fencing antes de añadir una base de datos o almacenamiento compartido.",
     );
+
+    pub static VIP_NODE_ADD: Action = Action::new(
+        "vip-node-add",
+        ("Add a node", "Añadir un nodo"),
+        Privilege::ChangeMembership,
+        &[Fixed("relevo vip add"), Named("--id", RESOURCE), Named("--nodes", HOST)],
+        |form| add(with_new_node(form)),
+    )
+    .about(RESOURCE)
+    .logs_in_to(HOST)
+    .shown_as(|form| with_new_node(form).shown_command())
+    .note(
+        "Tries the checks on the host, and makes it a node of the cluster. A node that has been reinstalled is readmitted, and an outdated configuration of this cluster on it is erased. Stopped nodes are started.",
+        "Prueba las comprobaciones en el equipo y lo convierte en nodo del clúster. Un nodo reinstalado se readmite, y se borra la configuración obsoleta de este clúster que tenga. Los nodos detenidos se inician.",
+    );
+
+    pub static VIP_NODE_REMOVE: Action = Action::new(
+        "vip-node-remove",
+        ("Remove node", "Quitar nodo"),
+        Privilege::ChangeMembership,
+        &[Fixed("relevo vip add"), Named("--id", RESOURCE), Named("--remove-node", REMOVED_NODE)],
+        |form| add(without_node(form)),
+    )
+    .about(NODE)
+    .given(&[RESOURCE])
+    .dangerous()
+    .shown_as(|form| without_node(form).shown_command())
+    .refused_if(other_name)
+    .note(
+        "Removes the node from the whole cluster, and erases its cluster configuration. Its resources move to the other nodes.",
+        "Quita el nodo de todo el clúster y borra su configuración del clúster. Sus recursos pasan a los demás nodos.",
+    );
+
+    pub static VIP_REPAIR: Action = Action::new(
+        "vip-repair",
+        ("Repair", "Reparar"),
+        Privilege::ChangeMembership,
+        &[Fixed("relevo vip add"), Named("--id", RESOURCE)],
+        |form| add(with_members(form)),
+    )
+    .about(RESOURCE)
+    .shown_as(|form| with_members(form).shown_command())
+    .note(
+        "Starts or readmits the nodes that are outside the cluster, and enables the disabled parts of the virtual IP.",
+        "Inicia o readmite los nodos que están fuera del clúster y habilita las partes deshabilitadas de la IP virtual.",
+    );
 }
 
 fn add(request: Request) -> Operation {
@@ -136,6 +190,47 @@ fn configured(form: &Values<'_>) -> Request {
         Some(vip) => Request::of(&vip),
         None => Request { id: Some(form.text(RESOURCE)), ..Request::default() },
     }
+}
+
+/// The present definition, with the nodes of corosync.conf. The CIB may still list one that has been removed.
+fn with_members(form: &Values<'_>) -> Request {
+    let nodes = form.running.iter().flat_map(|running| &running.snapshot.nodes);
+    let members = nodes.filter(|node| node.kind == NodeKind::Member && !node.addresses.is_empty());
+    Request { nodes: members.map(|node| node.name.clone()).collect(), ..configured(form) }
+}
+
+fn with_new_node(form: &Values<'_>) -> Request {
+    let mut request = with_members(form);
+    for host in form.list(HOST) {
+        if !request.nodes.contains(&host) {
+            request.nodes.push(host);
+        }
+    }
+    request
+}
+
+/// The procedure refuses this request unless the name that the user has typed is that of the node which the list lacks.
+fn without_node(form: &Values<'_>) -> Request {
+    let node = form.text(NODE);
+    let mut request = Request { removed_nodes: vec![form.text(REMOVED_NODE)], ..with_members(form) };
+    request.nodes.retain(|member| *member != node);
+    if request.prefer == Some(node) {
+        request.prefer = None;
+        request.prefer_delay = None;
+    }
+    request
+}
+
+fn other_name(form: &Values<'_>, l: Language) -> Option<String> {
+    let node = form.text(NODE);
+    if form.text(REMOVED_NODE) == node {
+        return None;
+    }
+    Some(say!(
+        l,
+        "To remove {node}, type exactly that name.",
+        "Para quitar {node}, escriba exactamente ese nombre."
+    ))
 }
 
 fn new_cluster(form: &Values<'_>) -> Request {

@@ -18,6 +18,13 @@ pub(super) fn title(l: Language, failover: &Failover) -> String {
         Cause::OperationFailed { resource, operation, node } => {
             say!(l, "{resource} failed on {node} ({operation})", "{resource} falló en {node} ({operation})")
         }
+        Cause::CheckFailed { resource, node } => {
+            say!(
+                l,
+                "A check of {resource} failed on {node}",
+                "Falló una comprobación de {resource} en {node}"
+            )
+        }
     }
 }
 

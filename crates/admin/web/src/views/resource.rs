@@ -9,7 +9,7 @@ use scheduler::{Settings, schedule};
 use simulate::why::{self, Answer};
 use snapshot::{Collection, Event, EventKind, Resource, Snapshot};
 
-use super::{constraints, missing};
+use super::{constraints, missing, virtual_ip};
 use crate::actions::fencing::{DEVICE_DELETE, DEVICE_TEST, DEVICE_UPDATE};
 use crate::actions::fields::RESOURCE;
 use crate::actions::resources::{
@@ -43,10 +43,11 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
     let parent = all().find(|one| one.members.iter().any(|member| member.id == id));
     let own = subtree(resource);
     let is_own = |name: &str| own.iter().any(|one| one.id == primitive_id(name));
-    let events = snapshot
-        .events
-        .iter()
-        .filter(|event| matches!(&event.what, EventKind::Operation { resource, .. } if is_own(resource)));
+    let vip = virtual_ip::find(running, id);
+    let events = snapshot.events.iter().filter(|event| match &event.what {
+        EventKind::Operation { resource, .. } => is_own(resource),
+        _ => vip.as_ref().is_some_and(|vip| virtual_ip::is_own_check(vip, event)),
+    });
     let events: Vec<&Event> = events.collect();
     // The constraints of its members and ancestors affect it too.
     let related: Vec<&Resource> =
@@ -64,7 +65,7 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
             @if !resource.description.is_empty() { " · " (resource.description) }
         }
         div.acts { (actions(resource, parent, view, viewer)) }
-        (super::virtual_ip::render(running, id, view, viewer))
+        @if let Some(vip) = &vip { (virtual_ip::render(running, vip, view, viewer)) }
         div.beside {
             section.panel {
                 dl {

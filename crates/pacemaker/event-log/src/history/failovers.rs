@@ -27,6 +27,11 @@ pub enum Cause {
         operation: String,
         node: String,
     },
+    /// A check failed on the node that held a virtual IP.
+    CheckFailed {
+        resource: String,
+        node: String,
+    },
 }
 
 impl fmt::Display for Cause {
@@ -37,7 +42,22 @@ impl fmt::Display for Cause {
             Cause::OperationFailed { resource, operation, node } => {
                 write!(f, "{operation} of {resource} failed on {node}")
             }
+            Cause::CheckFailed { resource, node } => write!(f, "a check of {resource} failed on {node}"),
         }
+    }
+}
+
+impl Cause {
+    /// The first failed check of an incident on a node that a resource has left. One on a standby node moves nothing.
+    fn of_checks(incident: &Incident, entries: &[Timed<'_>]) -> Option<Cause> {
+        let mut own = incident.entries.iter().filter_map(|index| entries.get(*index));
+        own.find_map(|timed| {
+            let Event::Check { node, failure: Some(_), .. } = &timed.entry.event else { return None };
+            let has_left =
+                |outage: &&Outage| outage.from_node == *node && outage.to_node.as_ref() != Some(node);
+            let outage = incident.outages.iter().find(has_left)?;
+            Some(Cause::CheckFailed { resource: outage.resource.clone(), node: node.clone() })
+        })
     }
 }
 
@@ -111,6 +131,7 @@ pub struct Failover {
 impl Failover {
     /// `None` for an incident in which nothing failed or was fenced.
     pub(super) fn of(incident: Incident, entries: &[Timed<'_>]) -> Option<Failover> {
+        let failed_check = Cause::of_checks(&incident, entries);
         let cause = match incident.trigger {
             Trigger::NodeLost { nodes, .. } => Cause::NodeLost { node: nodes.into_iter().next()? },
             Trigger::OperationFailed { resource, operation, node, .. } => {
@@ -120,8 +141,9 @@ impl Failover {
                 Some(it) => {
                     Cause::OperationFailed { resource: it.resource, operation: it.operation, node: it.node }
                 }
-                None => Cause::NodeFenced {
-                    node: incident.fencing.iter().find(|it| it.fenced_by.is_some())?.node.clone(),
+                None => match incident.fencing.iter().find(|it| it.fenced_by.is_some()) {
+                    Some(fencing) => Cause::NodeFenced { node: fencing.node.clone() },
+                    None => failed_check?,
                 },
             },
         };
@@ -150,6 +172,9 @@ impl Failover {
                 }
                 Event::Fenced { node, .. } => {
                     (Phase::Fencing, waiting.insert(node, timed.at_ms).unwrap_or(failover.time.to_ms))
+                }
+                Event::Check { failure: Some(_), .. } if failover.steps.is_empty() => {
+                    (Phase::Detection, timed.at_ms)
                 }
                 Event::Operation { operation, .. } => match Action::of(operation) {
                     Action::Stop | Action::Demote => (Phase::Stop, timed.began_ms()),
