@@ -129,3 +129,16 @@ fn the_page_of_a_virtual_ip_has_its_moves_and_changes_its_nodes() {
         assert_eq!(c.holders().len(), 1);
     }
 }
+
+#[test]
+fn the_overview_shows_the_faulty_node_and_acts_in_two_clicks() {
+    const DATABASE: &str = "pcs resource defaults update resource-stickiness=100 && \
+        pcs resource create DB ocf:pacemaker:Stateful meta migration-threshold=1 promotable --wait=60";
+    let Some((c, scripts)) = with_team("page-overview") else { return };
+    c.ok("nodo1", DATABASE);
+    for language in LANGUAGES {
+        c.ok("nodo1", "crm_resource --fail -r DB -N nodo2.example.com && crm_resource --wait");
+        c.browse(&scripts, &format!("overview.mjs {language}"));
+        assert!(!c.status().contains("Failed Resource Actions"), "{}", c.state());
+    }
+}

@@ -8,7 +8,8 @@ use crate::actions::cluster::{ENABLE_ALL, SET_PROPERTY, SILENCE};
 use crate::actions::fencing::{CONFIRM_FENCING, DEVICE_CREATE, FENCE, PROTECT};
 use crate::actions::fields::{NAME, NODE, RESOURCE, VALUE};
 use crate::actions::nodes::{NODE_START, UNMAINTENANCE, UNSTANDBY};
-use crate::actions::resources::{CLEANUP, CLEAR, ENABLE, MANAGE, META};
+use crate::actions::notifications::NOTIFY_TEST;
+use crate::actions::resources::{CLEANUP, CLEAR, ENABLE, MANAGE, META, MOVE};
 use crate::components::{act, act_named, act_on, remedy};
 use crate::language::say;
 use crate::{Filter, View, Viewer};
@@ -53,6 +54,16 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
             l.say("Clean up after fixing it", "Limpiar tras corregirlo"),
         ),
         R::ClearResource(id) => on(&CLEAR, id),
+        R::MoveResource { resource, node } => act_named(
+            viewer,
+            view,
+            &MOVE,
+            &[(RESOURCE, resource), (NODE, node)],
+            &say!(l, "Move to {node}", "Mover a {node}"),
+        ),
+        R::TestNotification(id) => on(&NOTIFY_TEST, id),
+        R::ShowEvents(id) => go(View::Events(Filter::search(id)), l.say("View events", "Ver los eventos")),
+        R::ConfirmUnclean(node) | R::ConfirmPending(node) => confirmation(viewer, view, node),
         R::SetMeta { resource, name, value } => {
             let fields = [(RESOURCE, resource.as_str()), (NAME, name), (VALUE, value)];
             let text = match *name {
@@ -100,6 +111,18 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
     })
 }
 
+/// The confirmation of a fencing can destroy data, so its button is folded away behind its condition.
+fn confirmation(viewer: &Viewer, view: &View, node: &str) -> Markup {
+    let l = viewer.language;
+    html! {
+        details.last-resort {
+            summary { (l.say("If fencing cannot be repaired", "Si no se puede reparar el fencing")) }
+            p { (say!(l, "Power off {node} yourself and verify that it is off. Only then confirm it.", "Apague {node} usted mismo y compruebe que está apagado. Confírmelo solo entonces.")) }
+            (act_on(viewer, view, &CONFIRM_FENCING, node))
+        }
+    }
+}
+
 /// What the viewer can do about a finding.
 pub fn remedies(viewer: &Viewer, view: &View, finding: &Finding) -> Markup {
     let l = viewer.language;
@@ -111,13 +134,7 @@ pub fn remedies(viewer: &Viewer, view: &View, finding: &Finding) -> Markup {
         } @else if let Some(next) = &finding.remedy {
             (fix(viewer, view, next))
         }
-        @if let Some(Remedy::ConfirmPending(node)) = finding.last_resort.clone() {
-            details.last-resort {
-                summary { (l.say("If fencing cannot be repaired", "Si no se puede reparar el fencing")) }
-                p { (say!(l, "Power off {node} yourself and verify that it is off. Only then confirm it.", "Apague {node} usted mismo y compruebe que está apagado. Confírmelo solo entonces.")) }
-                (act_on(viewer, view, &CONFIRM_FENCING, &node))
-            }
-        }
+        @if let Some(Remedy::ConfirmPending(node)) = &finding.last_resort { (confirmation(viewer, view, node)) }
         // Each node reports only its own start at boot, so that warning is silenced for all of them.
         @if let Some(key) = finding.key().map(|key| if key.code == Code::Boot { key.for_all() } else { key }) {
             span.minor { (act_on(viewer, view, &SILENCE, &key.to_string())) }

@@ -12,6 +12,7 @@ mod graph;
 mod incidents;
 mod job;
 pub(crate) mod log;
+mod node_card;
 mod nodes;
 mod notifications;
 mod overview;

@@ -28,7 +28,7 @@ pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup 
     html! {
         h1.unseen { (snapshot.cluster_name) }
         div.notices #problems { (list(|it| it.severity > Severity::Notice)) }
-        (super::picture::render(snapshot, viewer))
+        (super::picture::render(snapshot, view, viewer))
         @if snapshot.resources.iter().all(|one| one.is_fence_device) { (first_steps(view, viewer)) }
         div.notices #incidents { (list(|it| it.severity == Severity::Notice && !it.is_warning())) }
         div.notices { (list(|it| it.is_warning())) }
