@@ -22,7 +22,7 @@ await click(page.getByRole("link", { name: say("Fencing off", "Sin fencing") }))
 await card("IPMI").getByText(say("No BMC was found on nodo1", "No se ha encontrado un BMC en nodo1")).waitFor();
 check((await panel.locator("pre, [role=alert]").count()) === 0, "the dialog shows errors or terminal output");
 check(!(await panel.innerText()).includes(" --"), "the dialog names options of a command");
-await inspect(page, `fencing-cards-${language}`, true);
+await inspect(page, `fencing-cards-${language}`, language === "en");
 
 // The second, third and fourth.
 const manual = card(say("Another device", "Otro dispositivo"));

@@ -12,7 +12,7 @@ await card(viewer.page, "nodo1").locator(".chip.ok").filter({ hasText: "DB" }).w
 await card(viewer.page, "nodo2").locator(".chip.bad").filter({ hasText: "DB" }).getByText("Simulated failure").waitFor();
 
 const { page } = await writer();
-await inspect(page, `overview-degraded-${language}`, true);
+await inspect(page, `overview-degraded-${language}`, language === "en");
 
 // One click shows the effects, and the second applies them.
 async function inTwoClicks(place, name, effect) {
@@ -35,5 +35,5 @@ await inTwoClicks(card(page, to), say("Standby", "Poner en standby"), moves);
 await address(from).waitFor();
 await inTwoClicks(card(page, to), say("Unstandby", "Quitar de standby"), say(/^DB.* starts/, /^DB.* se inicia/));
 await card(page, to).locator(".chip.ok").waitFor();
-await inspect(page, `overview-healthy-${language}`, true);
+await inspect(page, `overview-healthy-${language}`, language === "en");
 await leave();

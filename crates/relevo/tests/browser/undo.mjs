@@ -18,7 +18,7 @@ await open("/manage/checkpoints");
 const rows = await page.locator("tbody tr").allTextContents();
 check(rows[0].includes(creation) && rows[1].includes(removal), `the latest commands are not the first rows: ${rows.join("\n")}`);
 check(!rows.join().includes("target-role"), `a row shows a part of the removal: ${rows.join("\n")}`);
-await inspect(page, `history-${language}`, true);
+await inspect(page, `history-${language}`, language === "en");
 
 await click(page.locator("tbody tr").nth(1).getByRole("link", { name: say("Undo", "Deshacer") }));
 const effects = (await page.locator(".effects li").allTextContents()).join("\n");

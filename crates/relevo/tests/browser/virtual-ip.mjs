@@ -38,7 +38,7 @@ await page.fill("[name=host]", process.argv[3]);
 await page.fill("[name=password]", PASSWORD);
 await apply(page);
 await third.getByText(say("Healthy", "Sano"), { exact: true }).waitFor();
-await inspect(page, `vip-${language}`, true);
+await inspect(page, `vip-${language}`, language === "en");
 
 // Neither a link nor another name confirms a removal.
 const name = await third.locator("strong").textContent();
