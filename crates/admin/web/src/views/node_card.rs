@@ -168,7 +168,7 @@ impl Cards<'_> {
             l.say("Clean up", "Limpiar"),
         );
         let buttons = html! { (buttons) @if failure.is_some() { (clean_up) } };
-        let reason = failure.map(|failure| format!("{}: {}", failure.operation, failure.text));
+        let reason = failure.map(|failure| failure.text.as_str());
         html! { li { (chip(resource, tone, &detail, reason, buttons)) } }
     }
 }
@@ -192,7 +192,7 @@ fn description(l: Language, resource: &Resource, node: &Node, is_cloned: bool) -
     }
 }
 
-fn chip(resource: &Resource, tone: Tone, detail: &str, reason: Option<String>, buttons: Markup) -> Markup {
+fn chip(resource: &Resource, tone: Tone, detail: &str, reason: Option<&str>, buttons: Markup) -> Markup {
     html! {
         div class={ "chip " (tone.class()) } {
             a href=(View::Resource(resource.id.clone()).address()) { span { (resource.id) } em { (detail) } }
