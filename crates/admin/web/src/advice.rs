@@ -46,7 +46,7 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
     Some(match next {
         R::EnableResource(id) | R::EnableFenceDevice(id) => on(&ENABLE, id),
         R::ManageResource(id) => on(&MANAGE, id),
-        R::CleanUpResource(id) => act_named(
+        R::CleanUpResource(id) | R::RepairResource { resource: id, .. } => act_named(
             viewer,
             view,
             &CLEANUP,
@@ -88,6 +88,10 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
             go(View::Nodes, l.say("View nodes", "Ver los nodos"))
         }
         R::StartNode(node) => on(&NODE_START, node),
+        R::RestoreNode(node) => html! {
+            small { (say!(l, "Check the power and the network of {node}.", "Revise la alimentación y la red de {node}.")) }
+            (on(&NODE_START, node))
+        },
         R::EndStandby(node) => on(&UNSTANDBY, node),
         R::EndMaintenance(node) => on(&UNMAINTENANCE, node),
         R::SetProperty { name, value } => property(name, &value.to_string()),

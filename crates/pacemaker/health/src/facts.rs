@@ -8,6 +8,7 @@ use event_log::history::primitive_id;
 use event_log::{Entry, Event};
 use serde::{Deserialize, Serialize};
 
+use crate::fencings::{Fencings, NodeFencing};
 use crate::{Health, Level, Problem, Reason};
 
 /// A resource is flapping after this many failures, until it has had none for [`STABLE_MS`].
@@ -17,6 +18,8 @@ const STABLE_MS: i64 = 300_000;
 const SIMULTANEOUS_MS: i64 = 1_000;
 /// How long the cluster may take to begin the monitor after a start, and to report its result.
 const MONITOR_DELAY_MS: u64 = 3_000;
+/// How long a holder may still report the copy of its address on a node that has rejoined. It probes every ten seconds.
+const REUNION_MS: i64 = 12_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -69,6 +72,9 @@ pub struct Facts {
     #[serde(skip)]
     pub error: Option<String>,
     departures: BTreeMap<String, Departure>,
+    fencings: Fencings,
+    /// When a lost node has rejoined, for [`REUNION_MS`].
+    reunion_ms: Option<i64>,
     /// The services that have not been seen to work since their node was lost, with that node.
     stranded: BTreeMap<String, String>,
     /// Why the last attempt to fence a node has failed.
@@ -82,6 +88,7 @@ pub struct Facts {
 
 impl Facts {
     pub fn note(&mut self, entry: &Entry) {
+        self.fencings.note(entry);
         match &entry.event {
             Event::Lost { node, resources, .. } => {
                 self.departures.insert(node.clone(), Departure::Lost);
@@ -102,7 +109,9 @@ impl Facts {
                 self.departures.insert(node.clone(), Departure::Left);
             }
             Event::Joined { node } => {
-                self.departures.remove(node);
+                if self.departures.remove(node) == Some(Departure::Lost) {
+                    self.reunion_ms = Some(entry.at_ms);
+                }
                 self.failed_fencing.remove(node);
             }
             Event::Host { node, faults } => {
@@ -158,6 +167,7 @@ impl Facts {
     }
 
     pub(crate) fn expire(&mut self, now_ms: i64) {
+        self.reunion_ms.take_if(|ms| now_ms.saturating_sub(*ms) >= REUNION_MS);
         for series in self.failures.values_mut() {
             if series.crashes.until_ms.is_some_and(|until_ms| now_ms > until_ms) {
                 series.crashes = Crashes::default();
@@ -192,14 +202,25 @@ impl Facts {
 
     /// Moves its times to a clock that is `by_ms` ahead.
     pub(crate) fn shift(&mut self, by_ms: i64) {
+        self.reunion_ms = self.reunion_ms.map(|ms| ms.saturating_add(by_ms));
         for series in self.failures.values_mut() {
             series.last_ms = series.last_ms.saturating_add(by_ms);
             series.crashes.until_ms = series.crashes.until_ms.map(|ms| ms.saturating_add(by_ms));
         }
     }
 
-    pub(crate) fn is_lost(&self, node: &str) -> bool {
+    #[must_use]
+    pub fn fencing_of(&self, node: &str) -> Option<&NodeFencing> {
+        self.fencings.of(node)
+    }
+
+    #[must_use]
+    pub fn is_lost(&self, node: &str) -> bool {
         self.departures.get(node) == Some(&Departure::Lost)
+    }
+
+    pub(crate) fn has_just_reunited(&self) -> bool {
+        self.reunion_ms.is_some()
     }
 
     pub(crate) fn has_left(&self, node: &str) -> bool {
@@ -210,7 +231,8 @@ impl Facts {
         self.failed_fencing.get(node).cloned()
     }
 
-    pub(crate) fn failed_start(&self, resource: &str, node: &str) -> Option<&String> {
+    #[must_use]
+    pub fn failed_start(&self, resource: &str, node: &str) -> Option<&String> {
         self.failed_starts.get(resource)?.get(node)
     }
 

@@ -6,6 +6,7 @@
 pub mod accepted;
 mod checks;
 mod facts;
+mod fencings;
 pub mod incidents;
 mod intent;
 pub mod keys;
@@ -23,6 +24,7 @@ use base::Task;
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
 pub use facts::{Facts, Votes};
+pub use fencings::{FencingSuccess, NodeFencing};
 pub use nodes::is_in_standby;
 pub use relations::Relations;
 use scheduler::config::{QuorumPolicy, Requires};
@@ -60,6 +62,8 @@ pub struct Health {
     pub relations: Relations,
     #[serde(skip)]
     pub(crate) silenced: keys::Silenced,
+    #[serde(skip)]
+    pub(crate) acceptances: Vec<accepted::Acceptance>,
     /// An operation that changes a resource is in progress.
     #[serde(skip)]
     pub(crate) is_busy: bool,
@@ -213,14 +217,6 @@ impl Health {
 
     fn has_quorum(&self) -> bool {
         self.problems.iter().all(|it| it.reason != Reason::NoQuorum)
-    }
-
-    fn add(&mut self, problem: Problem, is_silenced: bool) {
-        if is_silenced {
-            self.accepted.push(problem);
-        } else {
-            self.problems.push(problem);
-        }
     }
 
     pub fn problems_of<'a>(&'a self, resource: &'a str) -> impl Iterator<Item = &'a Problem> {

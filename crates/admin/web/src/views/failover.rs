@@ -9,6 +9,7 @@ use super::{missing, unavailable};
 use crate::components::{pill, resource_link, tabs, time};
 use crate::language::say;
 use crate::phrases::{self, Tone};
+use crate::translate::Translate;
 use crate::{Details, Filter, Language, View, Viewer};
 
 pub(super) fn title(l: Language, failover: &Failover) -> String {
@@ -41,7 +42,7 @@ pub(super) fn phase_name(l: Language, phase: Phase) -> &'static str {
 pub(super) fn outcome(failover: &Failover, viewer: &Viewer) -> Markup {
     html! {
         @if !failover.is_recovered() { (pill(Tone::Bad, viewer.language.say("No recovery recorded", "Sin recuperación registrada"))) " " }
-        (duration(failover.downtime_ms(viewer.now_ms())))
+        (failover.downtime(viewer.now_ms()).text(viewer.language))
     }
 }
 

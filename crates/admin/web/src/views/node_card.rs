@@ -156,7 +156,11 @@ impl Cards<'_> {
             }
             (State::Running, None) => (Tone::Good, description(l, resource, node, is_cloned)),
             (State::Failed, _) if !runs_on(resource, node) => {
-                (Tone::Bad, say!(l, "Failed here", "Falló aquí"))
+                {
+                    // Unless the failure bars the node, the resource could run here again.
+                    let tone = if failure.is_some_and(|it| it.bars_node) { Tone::Bad } else { Tone::Warn };
+                    (tone, say!(l, "Failed here", "Falló aquí"))
+                }
             }
             _ => owned(resource_state(l, state)),
         };

@@ -91,8 +91,8 @@ fn a_node_failure_has_phases_and_downtime() {
         [(Phase::Detection, 3_000), (Phase::Fencing, 20_000), (Phase::Stop, 400), (Phase::Start, 2_100)];
     assert_eq!(phases(failover), expected);
     assert_eq!(
-        (failover.downtime_ms(100_000), failover.is_recovered(), failover.outages.len()),
-        (24_000, true, 2)
+        (failover.downtime(100_000).english, failover.is_recovered(), failover.outages.len()),
+        ("24 s".into(), true, 2)
     );
     let runs: Vec<_> = history.resources["vip"]
         .runs
@@ -203,7 +203,13 @@ fn separate_failures_are_separate_failovers() {
     let found: Vec<_> = history
         .failovers
         .iter()
-        .map(|one| (one.steps.len(), one.is_recovered(), one.downtime_ms(100_000)))
+        .map(|one| {
+            (
+                one.steps.len(),
+                one.is_recovered(),
+                downtimes_ms(&one.outages, 100_000).into_values().max().unwrap_or(0),
+            )
+        })
         .collect();
     assert_eq!(found, [(3, true, 200), (4, false, 91_000)]);
     let figures = &history.summary(ALL).resources[0];

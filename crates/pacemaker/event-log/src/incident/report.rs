@@ -9,7 +9,7 @@ use serde_json::json;
 use super::{Bound, Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
 use crate::format::{attribute_change, one_line};
 use crate::health::Problem;
-use crate::history::{Interval, OPEN, Outage};
+use crate::history::{Interval, OPEN, Outage, duration};
 use crate::{Change, Entry, Formatter};
 
 /// The most lines in a section of a report.
@@ -93,7 +93,7 @@ impl fmt::Display for FenceCause {
 }
 
 impl Wait {
-    pub(super) fn describe(&self) -> Text {
+    fn describe(&self) -> Text {
         match self {
             Wait::Fencing { node } => {
                 text!("waiting for the fencing of {node}", "a la espera del fencing de {node}")
@@ -120,9 +120,17 @@ impl fmt::Display for State {
     }
 }
 
+impl Failure {
+    #[must_use]
+    pub fn describe(&self) -> Text {
+        let Failure { resource, operation, node, reason, .. } = self.clone();
+        Trigger::OperationFailed { resource, operation, node, reason }.describe()
+    }
+}
+
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of {} failed on {}: {}", self.operation, self.resource, self.node, self.reason)
+        self.describe().fmt(f)
     }
 }
 
@@ -140,19 +148,6 @@ impl fmt::Display for Fencing {
 }
 
 impl Incident {
-    /// The failure that best explains why a resource is still not working: its latest one.
-    #[must_use]
-    pub fn unresolved_failure(&self) -> Option<&Failure> {
-        self.failures.iter().rfind(|failure| {
-            let is_stuck =
-                |wait: &Wait| matches!(wait, Wait::Stop { resource, .. } if *resource == failure.resource);
-            let is_impaired = |it: &Problem| it.resource.as_ref() == Some(&failure.resource);
-            self.waits.iter().any(is_stuck)
-                || self.problems.iter().any(is_impaired)
-                || self.unavailable().any(|id| id == failure.resource)
-        })
-    }
-
     /// The whole record as plain text that is also valid Markdown. `entries` are those given to [`locate`](super::locate), and `time`
     /// formats a Unix time in ms.
     #[must_use]
@@ -160,9 +155,12 @@ impl Incident {
         let brief = self.brief(now_ms);
         let mut facts = vec![
             format!("Impact: {}", brief.impact),
-            format!("Trigger: {}", brief.cause),
+            format!("Trigger: {}", self.first_fault()),
             format!("Outcome: {}", brief.place),
         ];
+        if self.is_open() {
+            facts.extend(self.present_causes().iter().map(|cause| format!("Present cause: {cause}")));
+        }
         facts.extend(brief.next.map(|step| format!("Next: {step}")));
         facts.push(format!("Detected: {}", time(self.began_ms)));
         if self.state == State::Resolved {
@@ -249,6 +247,9 @@ fn impact(outage: &Outage, bound: Bound, now_ms: i64) -> String {
         if outage.is_promotion { ("no promoted instance", "promoted") } else { ("unavailable", "running") };
     let course = match &outage.to_node {
         _ if outage.is_unobserved => "downtime unknown".to_string(),
+        _ if outage.is_address_kept => {
+            format!("its check has failed on all nodes for {}", duration(outage.downtime_ms(now_ms)))
+        }
         _ if outage.is_ongoing() => format!("{missing} for {time} so far"),
         Some(node) => format!("{missing} for {time}, then {back} on {node}"),
         None => format!("{missing} for {time}, then stopped on purpose"),
@@ -268,11 +269,12 @@ impl Serialize for Incident {
                 "resource": outage.resource, "from_node": outage.from_node, "to_node": outage.to_node,
                 "began_ms": outage.time.from_ms, "ended_ms": end_ms, "is_ongoing": outage.is_ongoing(),
                 "is_promotion": outage.is_promotion, "undetected_ms": outage.undetected_ms,
+                "is_address_kept": outage.is_address_kept,
             })
         };
         let period = |time: &Interval| json!({"began_ms": time.from_ms, "ended_ms": (time.to_ms != OPEN).then_some(time.to_ms)});
         json!({
-            "observer": self.observer, "places": self.places,
+            "observer": self.observer, "other_observers": self.other_observers, "places": self.places,
             "id": self.id, "state": self.state, "summary": self.headline(self.updated_ms), "trigger": self.trigger,
             "began_ms": self.began_ms, "ended_ms": (self.state == State::Resolved).then_some(self.updated_ms),
             "outages": self.outages.iter().map(outage).collect::<Vec<_>>(), "failures": self.failures,
