@@ -1,12 +1,13 @@
 //! Small components that the views share.
 
 use base::Role;
+use base::iso8601::Zone;
 use maud::{Markup, html};
 use snapshot::history::Severity;
 use snapshot::{Check, CheckState, Place, Resource};
 use status::Remedy;
 
-use crate::actions::find;
+use crate::actions::{Action, Field};
 use crate::language::say;
 use crate::phrases::{self, Tone};
 use crate::translate::{self, Translate};
@@ -61,29 +62,33 @@ pub fn agent_errors(viewer: &Viewer, resource: &str, node: &str, lines: &[String
 }
 
 /// The button that opens the form of an action; empty if the viewer lacks the permission.
-pub fn act(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)]) -> Markup {
-    match find(name) {
-        Some(action) => act_named(viewer, view, name, fields, action.title(viewer.language)),
-        None => html! {},
-    }
+pub fn act(viewer: &Viewer, view: &View, action: &Action, fields: &[(&Field, &str)]) -> Markup {
+    act_named(viewer, view, action, fields, action.title(viewer.language))
 }
 
 /// Like [`act`], for an action that needs only its object.
-pub fn act_on(viewer: &Viewer, view: &View, name: &str, object: &str) -> Markup {
-    html! { @if let Some(action) = find(name) { (act(viewer, view, name, &[(action.about, object)])) } }
+pub fn act_on(viewer: &Viewer, view: &View, action: &Action, object: &str) -> Markup {
+    act(viewer, view, action, action.about.map(|field| (field, object)).as_slice())
 }
 
 /// Like [`act`], with another label.
-pub fn act_named(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)], text: &str) -> Markup {
-    let Some(action) = find(name).filter(|action| viewer.rights.permit(action)) else { return html! {} };
-    let mut query = vec![("do", name)];
-    query.extend(fields);
+pub fn act_named(
+    viewer: &Viewer,
+    view: &View,
+    action: &Action,
+    fields: &[(&Field, &str)],
+    text: &str,
+) -> Markup {
+    if !viewer.rights.permit(action) {
+        return html! {};
+    }
+    let mut query = vec![("do", action.name)];
+    query.extend(fields.iter().map(|(field, value)| (field.name, *value)));
+
     // A list has the same button in every row, so a screen reader needs the object's name.
-    let object = fields
-        .iter()
-        .find(|(field, _)| *field == action.about)
-        .map(|(_, object)| format!("{text}: {object}"));
-    html! { a.a.danger[action.is_dangerous()] href=(view.with(&query)) aria-label=[object] { (text) } }
+    let object = fields.iter().find(|(field, _)| action.about.is_some_and(|about| about.name == field.name));
+    let label = object.map(|(_, object)| format!("{text}: {object}"));
+    html! { a.a.danger[action.is_dangerous] href=(view.with(&query)) aria-label=[label] { (text) } }
 }
 
 /// A drop-down menu with a line between its sections; empty if they are.
@@ -131,6 +136,7 @@ pub fn tabs(viewer: &Viewer, view: &View) -> Markup {
             vec![
                 (View::Resources(all()), l.say("List", "Lista")),
                 (View::Graph(all()), l.say("Dependency graph", "Grafo de dependencias")),
+                (View::Constraints(all()), l.say("Constraints", "Restricciones")),
             ]
         }
         View::Nodes => vec![
@@ -143,21 +149,19 @@ pub fn tabs(viewer: &Viewer, view: &View) -> Markup {
         ],
         View::Events(_) => vec![
             (View::Events(all()), l.say("Event log", "Registro de eventos")),
-            (View::Incidents(all()), l.say("Incidents", "Incidentes")),
             (View::Timeline(all()), l.say("Timeline", "Cronología")),
             (View::Checkpoints(all()), l.say("Configuration history", "Historial de configuración")),
         ],
-        _ => vec![
+        View::Settings(_) => vec![
             (View::Settings(all()), l.say("Properties", "Propiedades")),
-            (View::Notifications, l.say("Notifications", "Notificaciones")),
             (View::Permissions, l.say("Permissions", "Permisos")),
             (View::Access, l.say("ACLs", "ACL")),
             (View::Clusters, l.say("Other clusters", "Otros clústeres")),
         ],
+        _ => return html! {},
     };
     let current = match view {
         View::Failover(_) => View::Timeline(all()).path(),
-        View::Incident(_) => View::Incidents(all()).path(),
         View::Diff(..) => View::Checkpoints(all()).path(),
         _ => view.path(),
     };
@@ -217,7 +221,11 @@ pub fn pager(l: Language, filter: &Filter, pages: usize, view: fn(Filter) -> Vie
 
 /// The local date and time, such as `2026-12-24 18:00:00`.
 pub fn time_text(viewer: &Viewer, at_s: i64) -> String {
-    let then = viewer.zone.time(at_s);
+    zoned_time(viewer.zone, at_s)
+}
+
+pub fn zoned_time(zone: Zone, at_s: i64) -> String {
+    let then = zone.time(at_s);
     let ((year, month, day), (hour, minute, second)) = (then.calendar(), then.clock());
     format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}")
 }

@@ -91,20 +91,15 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
         Request::Call(call) => api::call(&mut env, call),
         Request::Run(operation, force) => execute::run(&mut Env { force, is_strict: true, ..env }, operation),
         Request::Preview(subject, force, language) => {
-            let mut env = Env { force, is_strict: true, ..env };
-            let outlook = preview::simulate(&mut env, subject)?;
-            let mut effects =
-                web::failed_checks(language, &outlook, &snapshot::secrets::masked(env.load()?.into()));
-            effects.extend(web::effects(language, &outlook));
-            Ok(json!(effects))
+            Ok(json!(preview::effects(&mut Env { force, is_strict: true, ..env }, subject, language)?))
         }
-        Request::PlanProtection(request) => {
-            let (plan, lines) = execute::plan_protection(&mut { env }, &request)?;
-            let findings = lines.into_iter().map(|text| web::Effect { text, is_loss: false });
-            Ok(json!(findings.chain([web::Effect { text: plan.risk(), is_loss: true }]).collect::<Vec<_>>()))
+        Request::PlanProtection(request, language) => {
+            let proposal = procedures::protect::propose(&mut env, &request)?;
+            Ok(json!(web::panel::FencingOffer::new(language, &proposal)))
         }
         Request::PlanVirtualIp(request) => {
             let plan = vip::plan(&mut Env { is_strict: true, ..env }, &request)?;
+            plan.require_confirmed()?;
             Ok(json!(web::Plan {
                 steps: plan.steps.iter().map(ToString::to_string).collect(),
                 notes: plan.notes
@@ -113,7 +108,7 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
         Request::ClusterState => Ok(status::cluster(&place)),
         Request::NodeStatus { with_operations } => Ok(json!(status::node(&paths, &place, with_operations))),
         Request::PacemakerNodeStatus => Ok(status::local_node(&place)),
-        Request::LogPage(page) => Ok(json!(crate::ui::details::render_log_page(&user, &page))),
+        Request::LogPage(page) => Ok(json!(crate::web_pages::details::render_log_page(&user, &page))),
         Request::Metrics => Ok(metrics::collect().into()),
     }
 }

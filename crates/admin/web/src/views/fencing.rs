@@ -4,6 +4,9 @@ use maud::{Markup, html};
 use snapshot::{Event, EventKind, NodeState, Snapshot};
 
 use super::resource::common_actions;
+use crate::actions::cluster::SET_PROPERTY;
+use crate::actions::fencing::{DEVICE_CREATE, LEVEL, LEVEL_ADD, LEVEL_REMOVE, PROTECT};
+use crate::actions::fields::{NAME, NODE, VALUE};
 use crate::advice::fix;
 use crate::components::{act, act_named, event_list, link, places, state_in, tabs};
 use crate::translate::Translate;
@@ -19,11 +22,8 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         .filter(|event| matches!(event.what, EventKind::Fencing { .. } | EventKind::FencingRequest { .. }))
         .collect();
     let is_off = snapshot.is_fencing_off;
-    let switch = |value, text| {
-        act_named(viewer, view, "property", &[("name", "stonith-enabled"), ("value", value)], text)
-    };
     html! {
-        div.title { h1 { "Fencing" } div.acts { (act(viewer, view, "protect", &[])) (act(viewer, view, "device-create", &[])) } }
+        div.title { h1 { "Fencing" } div.acts { (act(viewer, view, &PROTECT, &[])) (act(viewer, view, &DEVICE_CREATE, &[])) } }
         (tabs(viewer, view))
         p.soft {
             (l.say(
@@ -35,13 +35,10 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
             div class={ "notice " (if super::is_fencing_failing(snapshot) { "bad" } else if protection.remedy.is_some() { "warn" } else { "ok" }) } {
                 p { (protection.verdict.text(l)) "." }
                 @if is_off && !devices.is_empty() {
-                    (switch("true", l.say("Enable fencing", "Habilitar el fencing")))
+                    (switch("true", l.say("Enable fencing", "Habilitar el fencing"), view, viewer))
                 } @else if let Some(next) = &protection.remedy {
                     (fix(viewer, view, next))
-                    // With a device or an unclean node, disabling fencing would be the dangerous way out of a failure.
-                    @if !is_off && devices.is_empty() && snapshot.nodes.iter().all(|node| node.state != NodeState::Lost) {
-                        (switch("false", l.say("Disable fencing (testing only)", "Deshabilitar el fencing (solo para pruebas)")))
-                    }
+                    (disable_fencing(snapshot, view, viewer))
                 }
             }
         }
@@ -64,15 +61,41 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                 @for level in &snapshot.levels {
                     li {
                         span { strong { (level.target) } " " (level.index) ": " (level.devices.join(" + ")) }
-                        (act(viewer, view, "level-remove", &[("node", &level.target), ("level", &level.index)]))
+                        (act(viewer, view, &LEVEL_REMOVE, &[(NODE, &level.target), (LEVEL, &level.index)]))
                     }
                 }
             }
             @if snapshot.levels.is_empty() {
                 p.soft { (l.say("Without levels, the cluster tries every device that can fence the node.", "Sin niveles, el clúster prueba todos los dispositivos que pueden hacer fencing del nodo.")) }
             }
-            div.acts { (act(viewer, view, "level-add", &[])) }
+            div.acts { (act(viewer, view, &LEVEL_ADD, &[])) }
         }
         section.panel { h2 { (l.say("Fencing history", "Historial de fencing")) } (event_list(viewer, &events)) }
+    }
+}
+
+fn switch(value: &str, text: &str, view: &View, viewer: &Viewer) -> Markup {
+    act_named(viewer, view, &SET_PROPERTY, &[(NAME, "stonith-enabled"), (VALUE, value)], text)
+}
+
+/// The button that lets a new cluster run without fencing. With a device or an unclean node, it would be the dangerous way out
+/// of a failure, so there is none.
+pub(crate) fn disable_fencing(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+    let has_device = snapshot.primitives().iter().any(|(one, _)| one.is_fence_device);
+    let has_lost_node = snapshot.nodes.iter().any(|node| node.state == NodeState::Lost);
+    if snapshot.is_fencing_off || has_device || has_lost_node {
+        return html! {};
+    }
+    let text =
+        viewer.language.say("Disable fencing (testing only)", "Deshabilitar el fencing (solo para pruebas)");
+    switch("false", text, view, viewer)
+}
+
+/// The URL at which this viewer sets up fencing: the choice of its kinds, or else the page.
+pub(crate) fn fencing_setup(viewer: &Viewer) -> String {
+    if viewer.rights.permit(&PROTECT) {
+        View::Fencing.with(&[("do", PROTECT.name)])
+    } else {
+        View::Fencing.address()
     }
 }

@@ -4,18 +4,23 @@ use event_log::incident::Incident;
 use maud::{Markup, html};
 use snapshot::{EventKind, Severity, Snapshot, Topic};
 
+use crate::actions::cluster::UNSILENCE;
+use crate::actions::fields::{AGENT, ID};
+use crate::actions::resources::CREATE;
+use crate::actions::virtual_ip::VIP_ADD;
 use crate::advice::{fix, remedies};
 use crate::components::{act, act_named, act_on, agent_errors, link, recent_events, time};
 use crate::language::say;
 use crate::phrases::Tone;
 use crate::translate::Translate;
-use crate::{Filter, View, Viewer};
+use crate::{Filter, Running, View, Viewer};
 
 const EVENTS_MAX: usize = 5;
 /// Further problems, warnings or causes of one problem are folded.
 const UNFOLDED_MAX: usize = 3;
 
-pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup {
+    let snapshot = &running.snapshot;
     let events = snapshot.events.iter().filter(|it| !matches!(it.what, EventKind::Configuration { .. }));
     let events: Vec<_> = events.take(EVENTS_MAX).collect();
     let topics = snapshot.digest();
@@ -26,10 +31,11 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         h1.unseen { (snapshot.cluster_name) }
         div.notices #problems { (list(|it| it.severity > Severity::Notice)) }
         div.notices #silences { (silences(snapshot, view, viewer)) }
-        (super::picture::render(snapshot, viewer))
+        (super::picture::render(snapshot, view, viewer))
         @if snapshot.resources.iter().all(|one| one.is_fence_device) { (first_steps(view, viewer)) }
         div.notices #incidents { @for incident in snapshot.other_incidents() { (other_incident(incident, viewer)) } }
         div.notices { (list(|it| it.is_warning())) }
+        (super::notifications::unnotified(running, viewer))
         (recent_events(viewer, &events, EVENTS_MAX, Filter::default()))
     }
 }
@@ -107,7 +113,7 @@ fn silences(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
         .silenced_problems()
         .map(|it| html! { p { b { (l.say("Silenced: ", "Silenciado: ")) } (it.text(l)) } });
     let keys = snapshot.silenced.iter().map(|key| html! {
-        p { (key.code.about().text(l)) " " code { (key) } " " span.minor { (act_on(viewer, view, "unsilence", &key.to_string())) } }
+        p { (key.code.about().text(l)) " " code { (key) } " " span.minor { (act_on(viewer, view, &UNSILENCE, &key.to_string())) } }
     });
     let count = snapshot.silenced.len();
     let tone = if snapshot.silenced_problems().next().is_some() { Tone::Warn } else { Tone::Quiet };
@@ -131,11 +137,11 @@ fn first_steps(view: &View, viewer: &Viewer) -> Markup {
             )) }
             div.acts {
                 // The guided form needs more permissions than the generic one.
-                @let guided = act(viewer, view, "vip", &[]);
+                @let guided = act(viewer, view, &VIP_ADD, &[]);
                 @if guided.0.is_empty() {
-                    (act_named(viewer, view, "create", &[("agent", "ocf:heartbeat:IPaddr2"), ("id", "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
+                    (act_named(viewer, view, &CREATE, &[(AGENT, "ocf:heartbeat:IPaddr2"), (ID, "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
                 } @else { (guided) }
-                (act(viewer, view, "create", &[]))
+                (act(viewer, view, &CREATE, &[]))
             }
         }
     }

@@ -1,0 +1,426 @@
+//! The actions of the web UI. Each is an operation that a worker runs as the logged-in user, after that user has seen its
+//! preview and the equivalent pcs command.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use admin::{Code, Force, ForceFlag, Severity};
+use axum::extract::{Extension, Request, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{Html, IntoResponse, Redirect, Response};
+use operations::{ClusterOperation, Operation};
+use serde_json::{Value, json};
+use snapshot::{NodeKind, Snapshot};
+use web::actions::fields::ADDRESS;
+use web::actions::{Command, Override};
+use web::panel::{FencingOffer, FencingOutcome, Stage};
+use web::{ClusterState, Flash, Form, Job, Language, Panel, Plan, Running, Sheet, View, Viewer};
+
+use crate::auth::access;
+use crate::auth::user::User;
+use crate::http::connections::Peer;
+use crate::http::identity::{Posted, posted};
+use crate::state::{App, AppState};
+use crate::web_pages::context::{read, set_flash, viewer_of};
+use crate::web_pages::form_data;
+use crate::web_pages::jobs::{Ended, QUICK};
+use crate::web_pages::live_state::Observed;
+use crate::worker::client;
+use crate::worker::client::{Call, Outcome};
+use crate::worker::protocol::Request as WorkerRequest;
+
+/// The timeout of a preview.
+pub const PREVIEW_TIMEOUT: Duration = Duration::from_secs(20);
+/// The timeout of an operation.
+const LIMIT: Duration = Duration::from_secs(300);
+/// The same for operations that limit each of their steps themselves and must be able to undo them.
+const STEPWISE_LIMIT: Duration = Duration::from_secs(4 * 60 * 60);
+/// The maximum number of characters shown of an operation's output.
+const OUTPUT_MAX: usize = 2_000;
+/// The maximum number of reports shown below the errors of an operation.
+const EXPLANATIONS_MAX: usize = 20;
+
+pub fn snapshot(shown: &Observed) -> Option<&Snapshot> {
+    running(shown).map(|running| &running.snapshot)
+}
+
+pub fn running(shown: &Observed) -> Option<&Running> {
+    match &shown.scene {
+        ClusterState::Running(running) => Some(running),
+        _ => None,
+    }
+}
+
+/// The current state of the action's object, used to detect concurrent changes.
+fn now(shown: &Observed, panel: &Panel) -> String {
+    running(shown).map(|running| panel.fingerprint(&running.cib)).unwrap_or_default()
+}
+
+fn force(form: &Form) -> Force {
+    Force::flags(Override::given(form).into_iter().map(|given| match given {
+        Override::Force => ForceFlag::Force,
+        Override::SkipOffline => ForceFlag::SkipOffline,
+    }))
+}
+
+fn short(text: &str) -> String {
+    text.trim().chars().take(OUTPUT_MAX).collect()
+}
+
+/// The pcs command that a form stands for, if it is complete.
+fn command_of(shown: &Observed, panel: &Panel) -> Option<Command> {
+    let mut command = panel.command(running(shown))?;
+    let agent = panel.agent_name(snapshot(shown)).unwrap_or_default();
+    if let ["ocf", provider, kind] = agent.split(':').collect::<Vec<_>>()[..] {
+        command.private = admin::agent::private_parameters_of(&admin::AgentDirs::default(), provider, kind);
+    }
+    Some(command)
+}
+
+/// The request that previews a complete form; `None` if its effect cannot be predicted.
+fn preview_request(shown: &Observed, panel: &Panel, language: Language) -> Option<WorkerRequest> {
+    if panel.action.logs_in() {
+        return None;
+    }
+    Some(match panel.operation(running(shown)) {
+        Some(Operation::Cluster(ClusterOperation::Protect(request))) => {
+            WorkerRequest::PlanProtection(request, language)
+        }
+        Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))) => {
+            WorkerRequest::PlanVirtualIp(request)
+        }
+        _ => WorkerRequest::Preview(panel.preview(running(shown))?, force(&panel.form), language),
+    })
+}
+
+/// Loads the data that the form needs and, if the form is complete, previews the action.
+pub async fn prepare(
+    shared: &AppState,
+    user: &User,
+    shown: &Observed,
+    language: Language,
+    mut panel: Panel,
+) -> Panel {
+    panel.seen = now(shown, &panel);
+    form_data::load(shared, user, shown, &mut panel).await;
+    if !panel.has_been_asked() || matches!(panel.stage, Stage::NoAgent { .. }) {
+        return panel;
+    }
+    let Some(command) = command_of(shown, &panel) else { return panel };
+    let command = command.text();
+    if let Some(text) = panel.refusal(running(shown), language) {
+        panel.stage = Stage::Refused { command, text, overrides: Vec::new() };
+        return panel;
+    }
+    let Some(request) = preview_request(shown, &panel, language) else {
+        panel.stage = Stage::Ready { command, effects: None };
+        return panel;
+    };
+
+    let outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
+    // An operation that fails on a copy of the CIB would fail on the cluster too.
+    if outcome.has_error(Code::ResourceMoveAutocleanSimulationFailure) {
+        panel.stage = Stage::MovesBack;
+        return panel;
+    }
+    if !outcome.is_success() {
+        refuse(&mut panel, command, &outcome);
+        return panel;
+    }
+    if let Err(error) = show_preview(&mut panel, command, &request, outcome.result) {
+        let text = format!("The preview cannot be read: {error}");
+        panel.stage = Stage::Refused { command: String::new(), text, overrides: Vec::new() };
+    }
+
+    // Other operations warn of checks that they skip on a copy of the CIB.
+    if panel.agent.is_some() || panel.plan.is_some() {
+        // The omitted warning only describes an option of pcs.
+        let warnings = outcome.reports.iter().filter(|report| {
+            report.severity == Severity::Warning && report.code != Code::AgentSelfValidationAutoOnWithWarnings
+        });
+        panel.warnings = warnings.map(|report| short(&report.text)).collect();
+    }
+    panel
+}
+
+/// Puts the result of a preview into the form.
+fn show_preview(
+    panel: &mut Panel,
+    command: String,
+    request: &WorkerRequest,
+    result: Value,
+) -> serde_json::Result<()> {
+    panel.stage = match request {
+        WorkerRequest::PlanVirtualIp(_) => {
+            let plan: Plan = serde_json::from_value(result)?;
+            let stage = if plan.steps.is_empty() {
+                Stage::NothingToDo
+            } else {
+                Stage::Ready { command, effects: None }
+            };
+            panel.plan = Some(plan);
+            stage
+        }
+        WorkerRequest::PlanProtection(..) => {
+            let offer: FencingOffer = serde_json::from_value(result)?;
+            match panel.fencing.insert(offer).outcome.clone() {
+                FencingOutcome::Ready { effects, steps } => {
+                    panel.plan = Some(Plan { steps, notes: Vec::new() });
+                    Stage::Ready { command, effects: Some(effects) }
+                }
+                FencingOutcome::Undecided => Stage::Asking,
+                FencingOutcome::AlreadySetUp => Stage::NothingToDo,
+                FencingOutcome::Refused(text) => Stage::Refused { command, text, overrides: Vec::new() },
+            }
+        }
+        _ => Stage::Ready { command, effects: Some(serde_json::from_value(result)?) },
+    };
+    Ok(())
+}
+
+/// Shows the errors of an operation in its form, with the overrides to offer.
+fn refuse(panel: &mut Panel, command: String, outcome: &Outcome) {
+    let given = Override::given(&panel.form);
+    let needed = outcome.reports.iter().filter_map(|report| report.flag).map(|flag| match flag {
+        ForceFlag::Force | ForceFlag::Confirm => Override::Force,
+        ForceFlag::SkipOffline => Override::SkipOffline,
+    });
+    let mut overrides: Vec<Override> = needed.filter(|needed| !given.contains(needed)).collect();
+    // Earlier overrides stay in force, but are not offered again on their own.
+    if !overrides.is_empty() {
+        overrides.extend(given);
+    }
+    overrides.sort_unstable();
+    overrides.dedup();
+
+    // The reports before the first error only describe the progress.
+    let from_first_error = outcome.reports.iter().skip_while(|report| !report.is_error());
+    let (errors, others): (Vec<_>, Vec<_>) = from_first_error.partition(|report| report.is_error());
+    let errors: Vec<&str> = errors.iter().map(|report| report.text.as_str()).collect();
+    let text = if errors.is_empty() || outcome.abort_reason().is_some() {
+        outcome.reasons()
+    } else {
+        errors.join("\n")
+    };
+    panel.explanations = others.iter().take(EXPLANATIONS_MAX).map(|report| short(&report.text)).collect();
+    panel.stage = Stage::Refused { command, text: short(&text), overrides };
+}
+
+pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
+    let Posted { user, headers, form } = match posted(&shared, &peer, request).await {
+        Ok(posted) => posted,
+        Err(refusal) => return refusal,
+    };
+    let view = View::at(form.text("back")).unwrap_or_default();
+    // The cached state lags behind the CIB, so it could hide a concurrent change.
+    let shown = read("", &user).await;
+    let viewer = viewer_of(&shared, &user, &headers, &shown, &view).await;
+    let Some(action) = viewer.rights.action(form.text("do")) else {
+        return Redirect::to(&view.address()).into_response();
+    };
+    if !viewer.rights.permit(action) {
+        shared.log.info(&format!("'{}' from {}: {}: not permitted", user.name, peer.address, action.name));
+        let text = viewer.language.say(
+            "Permission denied (pcs_settings.conf or ACLs).",
+            "Permiso denegado (pcs_settings.conf o ACL).",
+        );
+        return (StatusCode::FORBIDDEN, text).into_response();
+    }
+    let is_confirmed = form.text("step") == "go" && !action.is_simulation();
+    let current = form_data::current(&shown, action, &form);
+    let panel = Panel::new(action, form, current);
+    let context = ActionContext { shared: &shared, user: &user, shown: &shown, viewer: &viewer, view: &view };
+    if !is_confirmed {
+        let panel = prepare(&shared, &user, &shown, viewer.language, panel).await;
+        return context.page(&panel);
+    }
+    match context.execute(panel, &peer).await {
+        Ok(next) => Redirect::to(&next.address()).into_response(),
+        Err(panel) => context.page(&panel),
+    }
+}
+
+/// The context of an action.
+struct ActionContext<'a> {
+    shared: &'a Arc<AppState>,
+    user: &'a User,
+    shown: &'a Observed,
+    viewer: &'a Viewer,
+    view: &'a View,
+}
+
+impl ActionContext<'_> {
+    fn page(&self, panel: &Panel) -> Response {
+        let sheet = Some(Sheet::Action(panel));
+        Html(web::document(&self.shown.scene, self.view, self.viewer, sheet, None)).into_response()
+    }
+
+    /// Runs the action, unless it differs from what the user confirmed. Returns the view with its progress or result, or
+    /// else the form.
+    async fn execute(&self, panel: Panel, peer: &Peer) -> Result<View, Box<Panel>> {
+        let again = |panel| async {
+            Box::new(prepare(self.shared, self.user, self.shown, self.viewer.language, panel).await)
+        };
+        let seen = panel.form.text("seen").to_string();
+        let is = now(self.shown, &panel);
+        if !seen.is_empty() && seen != is {
+            let by = snapshot(self.shown).map(|snapshot| snapshot.change.user.clone()).unwrap_or_default();
+            let mut panel = again(panel).await;
+            panel.stage = if is.is_empty() { Stage::Gone { by } } else { Stage::Overtaken { by } };
+            return Err(panel);
+        }
+        let (Some(command), Some(operation)) =
+            (command_of(self.shown, &panel), panel.operation(running(self.shown)))
+        else {
+            return Err(again(panel).await);
+        };
+        let was_shown = panel.form.text("looked") == command.text() || panel.form.has("force");
+        if !was_shown && !panel.action.logs_in() {
+            return Err(again(panel).await);
+        }
+        let Some(id) = self.begin(&panel, command, operation, peer) else {
+            let mut panel = again(panel).await;
+            let text = self.viewer.language.say(
+                "Too many tasks are in progress. Try again when one has finished.",
+                "Hay demasiadas tareas en curso. Inténtelo de nuevo cuando termine alguna.",
+            );
+            panel.stage = Stage::Refused { command: String::new(), text: text.into(), overrides: Vec::new() };
+            return Err(panel);
+        };
+        self.shared.jobs.wait(&id, QUICK).await;
+        Ok(View::Job(id))
+    }
+
+    /// Starts the action as a job, which continues if the browser is closed. Returns its id, or `None` if too many jobs are
+    /// running.
+    fn begin(&self, panel: &Panel, command: Command, operation: Operation, peer: &Peer) -> Option<String> {
+        let text = command.text();
+        if let Some(id) = self.shared.jobs.same(self.user, &command) {
+            return Some(id);
+        }
+        let id = crate::auth::tokens::random_text().ok()?;
+        let (expected, members) = concerned(self.shown, panel, &operation);
+        let begun_s = sys::clock::now_s();
+        let job = Job::new(id.clone(), panel.action, panel.about(), &text, begun_s, &expected, &members);
+        self.shared.jobs.begin(self.user, job, &command, panel, self.view)?;
+        let (shared, user, panel) = (self.shared.clone(), self.user.clone(), panel.clone());
+        let (number, address) = (id.clone(), peer.address);
+        tokio::spawn(async move {
+            let limit = if operation.is_stepwise() { STEPWISE_LIMIT } else { LIMIT };
+            let request = WorkerRequest::Run(operation, force(&panel.form));
+            let outcome = match log_in(&shared, &user, &panel).await.filter(|login| !login.is_success()) {
+                Some(failed_login) => failed_login,
+                None => {
+                    client::follow(&user, &request, limit, |report| shared.jobs.report(&number, report)).await
+                }
+            };
+            shared.watchdogs.forget();
+            let result = if outcome.is_success() { "done" } else { "failed" };
+            shared.log.info(&format!("'{}' from {address}: {text}: {result}", user.name));
+            shared.jobs.end(&number, outcome);
+        });
+        Some(id)
+    }
+}
+
+/// Authenticates to the nodes with the password from the form.
+async fn log_in(shared: &AppState, user: &User, panel: &Panel) -> Option<Outcome> {
+    if !panel.action.logs_in() {
+        return None;
+    }
+    let address = panel.form.text(ADDRESS.name);
+    let host = |name: &str| {
+        let address = if address.is_empty() { name } else { address };
+        let login = json!({"username": access::SUPERUSER, "password": panel.form.text("password"),
+            "dest_list": [{"addr": address, "port": shared.port}]});
+        (name.to_string(), login)
+    };
+    let hosts: serde_json::Map<String, Value> = panel.nodes().iter().map(|name| host(name)).collect();
+    let order = Call::new("auth.auth_hosts", json!({ "hosts": hosts }));
+    Some(client::call(&shared.directory, user, &order).await)
+}
+
+/// The nodes that the action affects, and all nodes of the cluster.
+fn concerned(shown: &Observed, panel: &Panel, operation: &Operation) -> (Vec<String>, Vec<String>) {
+    let members: Vec<String> = match &shown.scene {
+        ClusterState::Running(running) => {
+            let members = running.snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member);
+            members.map(|node| node.name.clone()).collect()
+        }
+        ClusterState::Stopped(stopped) => stopped.nodes.iter().map(|(name, _)| name.clone()).collect(),
+        ClusterState::New => Vec::new(),
+    };
+    let is_for_all = matches!(operation, Operation::Cluster(operation) if operation.is_for_all_nodes());
+    (if is_for_all { members.clone() } else { panel.nodes() }, members)
+}
+
+/// The result of a job: its original view with a success message, or its form with the errors.
+pub async fn result(
+    shared: &Arc<AppState>,
+    user: &User,
+    shown: &Observed,
+    headers: &HeaderMap,
+    ended: Ended,
+) -> Response {
+    if ended.outcome.is_success() {
+        let text = short(&ended.outcome.output());
+        set_flash(
+            shared,
+            headers,
+            Flash { is_good: true, command: ended.command, text, next: ended.panel.next_action() },
+        );
+        return Redirect::to(&ended.panel.next_address(&ended.view)).into_response();
+    }
+    let viewer = viewer_of(shared, user, headers, shown, &ended.view).await;
+    let mut panel = prepare(shared, user, shown, viewer.language, ended.panel).await;
+    refuse(&mut panel, ended.command, &ended.outcome);
+    Html(web::document(&shown.scene, &ended.view, &viewer, Some(Sheet::Action(&panel)), None)).into_response()
+}
+
+#[cfg(test)]
+mod tests {
+    use admin::{Report, reports};
+
+    use super::*;
+    use crate::worker::client::End;
+    use crate::worker::process::message;
+
+    reports! {
+        enum Test {
+            Text { text: &'static str } = Other("{text}"),
+        }
+    }
+
+    fn refusal(form: &str, reports: &[Report]) -> (String, Vec<Override>) {
+        let outcome =
+            Outcome { end: End::Fail, reports: reports.iter().map(message).collect(), result: Value::Null };
+        let mut panel = Panel::new(&web::actions::resources::DELETE, Form::parse(form), Vec::new());
+        refuse(&mut panel, "pcs x".into(), &outcome);
+        let Stage::Refused { text, overrides, .. } = panel.stage else { panic!() };
+        (text, overrides)
+    }
+
+    #[test]
+    fn a_refusal_begins_with_its_first_error() {
+        let text = |text| Test::Text { text };
+        let reports = [
+            Report::info(text("a: done")),
+            Report::new(text("'a' does not exist")),
+            Report::forceable(text("'b' is in use")),
+        ];
+        let expected = "'a' does not exist\n'b' is in use".to_string();
+        assert_eq!(refusal("", &reports), (expected, vec![Override::Force]));
+        assert_eq!(refusal("", &reports[..1]).0, "a: done");
+    }
+
+    #[test]
+    fn overrides_are_offered_by_flag_and_not_by_text() {
+        let text = Test::Text { text: "'--force' is not a valid id" };
+        assert_eq!(refusal("", &[Report::new(text.clone())]).1, []);
+        assert_eq!(
+            refusal("force=--force", &[Report::skippable(text.clone())]).1,
+            [Override::Force, Override::SkipOffline]
+        );
+        assert_eq!(refusal("force=1", &[Report::forceable(text)]).1, []);
+    }
+}
