@@ -148,7 +148,7 @@ pub(super) fn links(
 }
 
 /// Warns of leased addresses, and of nodes whose pcsd cannot be reached. `without_pcsd` are those on which it is not running.
-fn check_networks(
+pub(super) fn check_networks(
     env: &mut Env<'_>,
     hosts: &[Host],
     local: &str,

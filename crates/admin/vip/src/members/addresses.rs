@@ -16,7 +16,8 @@ use super::standing::{Links, Standing, links_of};
 reports! {
     enum AddressReport {
         NotOnLink { node: String, link: usize, other: String } = Other(
-            "{node} has no address for the cluster's link {link}. Give it one in the network of {other}"
+            "{node} has no address for the cluster's link {link}. Give it one in the network of {other}. If that network is \
+             retired, run 'pcs cluster link remove {link}' on a running node"
         ),
     }
 }
@@ -124,7 +125,10 @@ impl Choice<'_> {
                 candidates.extend(in_use.filter(|ip| beside.contains(ip)));
                 candidates.extend(beside.iter().copied());
                 // The first link may be routed, and a whole network may have got other addresses.
-                candidates.extend(if position == 0 { in_use } else { fresh });
+                let is_on_a_link = |ip: &IpAddr| {
+                    self.configured.values().any(|link| in_network(standing, link).contains(ip))
+                };
+                candidates.extend(if position == 0 { in_use } else { fresh }.filter(|ip| !is_on_a_link(ip)));
             }
 
             let address = match candidates.into_iter().find(|ip| !is_elsewhere(ip)) {

@@ -99,10 +99,26 @@ pub(crate) fn plan(
         }
     }
     env.settle(issues)?;
+    if actions.iter().any(|action| matches!(action, Action::Admit { .. })) {
+        check_networks(env, roster, &links)?;
+    }
 
     let force = Force::flags(env.force.flags.iter().copied().filter(|flag| *flag == admin::ForceFlag::Force));
     let change = |action| NodeChange { anchor: roster.anchor.clone(), force: force.clone(), action };
     Ok(NodeChanges { first: actions.into_iter().map(change).collect(), last: last.map(change) })
+}
+
+/// A new host gets the same warnings about its ports and addresses as the hosts of a new cluster.
+fn check_networks(env: &mut Env<'_>, roster: &Roster, links: &Links) -> Result<(), Error> {
+    let local = roster.entries.iter().find(|entry| entry.standing.as_ref().is_some_and(Standing::is_local));
+    let Some(local) = local else { return Ok(()) };
+
+    let hosts = roster.hosts();
+    let resolved = |link: &BTreeMap<String, String>| -> Option<Vec<IpAddr>> {
+        hosts.iter().map(|host| network::resolve(link.get(&host.name)?).first().copied()).collect()
+    };
+    let links = Vec::from_iter(links.values().filter_map(resolved));
+    new_cluster::check_networks(env, &hosts, &local.host.name, &links, &[])
 }
 
 /// Completes a change that an online node has missed, or that was interrupted.
