@@ -83,7 +83,11 @@ fn fixed_nodes(board: &Board<'_>, unit: Unit) -> Option<NodeMask> {
     let state = board.state;
     match unit {
         Unit::Single(primitive) if !state.is_controlled(primitive) => {
-            Some(NodeMask::of(state.resource_state(primitive).active_on.iter().copied()))
+            let mut nodes = super::primaries::unmanaged_copies(state, primitive, true);
+            if nodes.is_empty() {
+                nodes.extend(board.current_node(primitive));
+            }
+            Some(NodeMask::of(nodes))
         }
         Unit::Single(primitive) => blocked_node(board, primitive).map(|node| NodeMask::single(node, true)),
         Unit::Instances(collective) | Unit::Promoted(collective) => {

@@ -12,7 +12,8 @@ use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 impl Placement {
     /// The primitives through which a resource has a role, one for each instance, with their sites. A dependent that `needs_all`
-    /// of a group depends on its last member, unless the group is cloned. An unmanaged primitive counts wherever it is active.
+    /// of a group depends on its last member, unless the group is cloned. An unmanaged primitive counts through each
+    /// of its [`unmanaged_copies`].
     pub fn providers(
         &self,
         state: &ClusterState,
@@ -43,18 +44,40 @@ impl Placement {
         };
         let mut providers: Vec<_> = instances.iter().filter_map(provider).collect();
         if let [(member, site)] = providers[..] {
-            let others = unmanaged_copies(state, member).iter().filter(|node| **node != site);
-            providers.extend(others.map(|node| (member, *node)));
+            let copies = unmanaged_copies(state, member, needs_all);
+            if needs_all && !copies.is_empty() && !copies.contains(&site) {
+                providers.clear();
+            }
+            providers.extend(copies.into_iter().filter(|node| *node != site).map(|node| (member, node)));
         }
         providers
     }
 }
 
-/// The nodes of a primitive that should run once, but is active on several and is outside the cluster's control.
-pub(super) fn unmanaged_copies(state: &ClusterState, primitive: ResourceIdx) -> &[NodeIdx] {
+/// The nodes with a healthy copy of a primitive that should run once, but is active on several and is outside the cluster's control.
+/// A failed probe proves no copy. For a dependent that `needs_all`, the earlier members of its group must be healthy there too.
+pub(super) fn unmanaged_copies(
+    state: &ClusterState,
+    primitive: ResourceIdx,
+    needs_all: bool,
+) -> Vec<NodeIdx> {
     let own = state.resource_state(primitive);
     let is_single = state.config.instances(state.config.top(primitive)).is_empty();
-    if is_single && own.active_on.len() > 1 && !state.is_controlled(primitive) { &own.active_on } else { &[] }
+    if !is_single || own.active_on.len() < 2 || state.is_controlled(primitive) {
+        return Vec::new();
+    }
+
+    let group = state.resource(primitive).parent.map(|parent| state.resource(parent));
+    let group = group.filter(|group| needs_all && group.as_group().is_some_and(|it| it.colocated));
+    let members = group.iter().flat_map(|group| &group.children);
+    let earlier = members.copied().take_while(|member| *member != primitive);
+
+    let mut nodes = own.active_on.clone();
+    for member in earlier.chain([primitive]) {
+        nodes.retain(|node| state.activity(member).any(|it| it.node == *node && it.recovery.is_none()));
+    }
+    nodes.sort_unstable();
+    nodes
 }
 
 /// The value by which a colocation compares nodes.

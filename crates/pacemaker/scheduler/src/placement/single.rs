@@ -80,7 +80,7 @@ fn break_tie(
 
     // Load is no reason to take a running dependent away from its other primary, or to change to another copy of a primary.
     let unit = Unit::Single(primitive);
-    let is_copied = |primary: Unit| !primaries::unmanaged_copies(state, primary.resource()).is_empty();
+    let is_copied = |primary: Unit| !primaries::unmanaged_copies(state, primary.resource(), true).is_empty();
     let stays = |current| {
         followers::would_strand(board, unit, wishes, current, best)
             || board.relations.supports(unit).any(is_copied)

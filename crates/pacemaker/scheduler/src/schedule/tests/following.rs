@@ -253,6 +253,35 @@ fn a_dependent_stays_beside_either_copy_of_an_unmanaged_primary() {
 }
 
 #[test]
+fn a_failed_probe_of_an_unmanaged_primary_draws_no_dependent() {
+    for (healthy, failed) in [(1, 2), (2, 1)] {
+        let example = Example::default().primitive("db", "is-managed=false").started("db", healthy, 0);
+        let example = example.recorded("db", failed, "monitor=1@1").primitive("app", "");
+        let example = example.started("app", healthy, 0).colocate("app", "db");
+        assert_eq!(calls(&example.prefer("app", &format!("n{failed}")).schedule()), [""; 0], "{failed}");
+    }
+}
+
+#[test]
+fn a_dependent_of_an_unmanaged_group_needs_a_copy_of_every_member() {
+    for (home, other) in [(1, 2), (2, 1)] {
+        for is_complete in [false, true] {
+            let mut example = Example::default();
+            for id in ["fs", "ip"] {
+                example = example.primitive(id, "is-managed=false").started(id, home, 0);
+                if is_complete || id == "ip" {
+                    example = example.started(id, other, 0);
+                }
+            }
+
+            let example = example.grouped("store").primitive("app", "").colocate("app", "store");
+            let schedule = example.ban("app", &format!("n{home}")).schedule();
+            assert_eq!(has(&schedule, &format!("app_start_0 n{other}")), is_complete, "{home}");
+        }
+    }
+}
+
+#[test]
 fn the_copies_of_an_unmanaged_primary_of_the_unpromoted_role_leave_a_node_for_the_promotion() {
     let example = Example::default().running("ip", "is-managed=false").started("ip", 2, 0);
     let example = example.promotable("db").started("db", 1, 0).started("db", 2, 0);
