@@ -160,11 +160,12 @@ fn awaits_stuck_step(state: &ClusterState, outline: &Outline, need: &Need<'_>) -
             .any(|part| is_stuck(state, first.phase.of(part)) && !(is_takeover && is_released(state, part)));
     }
 
-    // One instance must not keep a dependent running on all other nodes.
+    // One instance must not keep a dependent running on all other nodes. After a switchover by hand, the promoted one is
+    // the instance that the dependent has to join.
     let nodes = &state.resource_state(dependent.resource).active_on;
     let is_held = state.config.primitives(first.resource).any(|part| {
         let is_beside = state.resource_state(part).active_on.iter().any(|node| nodes.contains(node));
-        is_stuck(state, first.phase.of(part)) && (is_whole || is_beside)
+        is_stuck(state, first.phase.of(part)) && is_beside
     });
     // Pacemaker waits for neither an instance nor a demotion. An address beside an unmanaged database therefore still recovers in
     // place, stops without quorum, and does not delay the shutdown of its node until that is fenced.

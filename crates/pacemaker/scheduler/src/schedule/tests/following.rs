@@ -3,7 +3,7 @@
 use super::*;
 
 impl Example {
-    fn running(self, id: &str, meta: &str) -> Example {
+    pub(super) fn running(self, id: &str, meta: &str) -> Example {
         self.primitive(id, meta).started(id, 1, 0)
     }
 

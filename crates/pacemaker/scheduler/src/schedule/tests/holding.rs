@@ -4,6 +4,7 @@ use super::planning::{edited, element};
 use super::*;
 
 const FENCING: &str = "fencing-enabled=true have-watchdog=true";
+const WITH_PROMOTED: &str = "score='INFINITY' with-rsc-role='Promoted'";
 const AFTER_PROMOTION: &str = "first-action='promote' then-action='start'";
 
 /// The group of `ip` and `web` follows the promotion of `db` on `n1`. One member has failed to stop.
@@ -250,4 +251,16 @@ fn a_start_waits_for_the_stop_of_an_unmanaged_resource_only_if_the_ordering_is_a
         let example = with_rival("is-managed=false", "start=0@1").order_with("test", "ip", &settings);
         assert_eq!(has(&example.schedule(), "ip_start_0 n2"), is_symmetrical);
     }
+}
+
+#[test]
+fn an_address_follows_the_switchover_of_an_unmanaged_clone() {
+    let db = Example::default().cloned("db", "promotable=true is-managed=false");
+    let db = db.started("db", 1, 0).recorded("db", 2, "start=0@1 promote=0@2");
+    let example = db.running("ip", "").colocate_with("ip", "db-clone", WITH_PROMOTED);
+    let settings = "first-action='demote' then-action='stop' symmetrical='false'";
+    assert_eq!(
+        calls(&example.order_with("db-clone", "ip", settings).schedule()),
+        ["start ip n2", "stop ip n1"]
+    );
 }
