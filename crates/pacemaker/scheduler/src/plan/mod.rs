@@ -6,11 +6,13 @@
 //! 2. Which phases must each primitive go through (`causes`)?
 //! 3. Which of those cannot happen yet (`obstacles`)?
 //!
-//! The first two are repeated if an asymmetrical ordering prevents a step that turns out to be needed.
+//! The first two are repeated if an asymmetrical ordering prevents a step that turns out to be needed. The third is repeated
+//! if a switchover cannot happen, so that nothing stops for it (`futile`).
 
 mod access;
 mod causes;
 mod forfeits;
+mod futile;
 mod goals;
 mod implications;
 mod migrations;
@@ -93,6 +95,13 @@ impl<R: Copy + Ord> Solution<R> {
         self.0[step.slot()] = Some(reason);
     }
 
+    /// Adds the steps of another solution. A step that both have keeps its reason.
+    fn supplement(&mut self, other: Solution<R>) {
+        for (own, theirs) in self.0.iter_mut().zip(other.0) {
+            *own = own.or(theirs);
+        }
+    }
+
     fn get(&self, step: Step) -> Option<R> {
         self.0[step.slot()]
     }
@@ -125,6 +134,8 @@ pub(crate) struct Outline {
     pub probes: Vec<(ResourceIdx, NodeIdx)>,
     /// The starts that wait for a node to join.
     postponed: Vec<(Step, Obstacle)>,
+    /// The stops that only serve a switchover which cannot happen.
+    futile: Vec<(Step, Obstacle)>,
     /// The stops and demotions that no ordering may prevent.
     forfeits: Solution<()>,
     pub unfencing: IndexVec<NodeIdx, Option<FenceReason>>,
@@ -151,15 +162,22 @@ pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placeme
     let mut due = BTreeSet::new();
     loop {
         let shortfalls = goals::shortfalls(state, placement, &needs, &due, &[]);
-        let outline = outline(state, constraints, placement, &shortfalls, &mut recheck);
+        let mut outline = outline(state, constraints, placement, &shortfalls, &mut recheck);
         let (causes, migrations) = causes::solve(state, placement, &outline, &needs, &shortfalls);
 
         // The set only grows, so the loop ends.
         let known = due.len();
         due.extend(goals::overlooked(&needs, &shortfalls, &causes));
         if due.len() == known {
-            let obstacles =
-                obstacles::solve(state, placement, &outline, &needs, &shortfalls, &causes, &migrations);
+            let solve = |outline: &Outline| {
+                obstacles::solve(state, placement, outline, &needs, &shortfalls, &causes, &migrations)
+            };
+            let mut obstacles = solve(&outline);
+            outline.futile = futile::stops(state, placement, &outline, &needs, &causes, &obstacles);
+            if !outline.futile.is_empty() {
+                // The demotion also awaits these stops, so its new reason could lead in a circle.
+                obstacles.supplement(solve(&outline));
+            }
             return Plan { outline, orderings, causes, obstacles, migrations, recheck };
         }
     }
@@ -185,7 +203,7 @@ fn outline(
         .collect();
     let unfencing = unfencing::due(state, placement, &access, &probes, &drift, recheck);
     let postponed = probes::postponed_starts(state, &probes, &access);
-    Outline { goals, access, probes, postponed, forfeits, unfencing, drift }
+    Outline { goals, access, probes, postponed, futile: Vec::new(), forfeits, unfencing, drift }
 }
 
 /// Whether `stop-all-resources` or a colocation leaves no node to the whole collective of a primitive.

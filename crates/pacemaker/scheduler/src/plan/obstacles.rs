@@ -93,8 +93,8 @@ pub(super) fn solve(
             }
         }
 
-        for &(start, obstacle) in &outline.postponed {
-            rules.all(&[], start, obstacle);
+        for &(step, obstacle) in outline.postponed.iter().chain(&outline.futile) {
+            rules.all(&[], step, obstacle);
         }
 
         for (clone, _) in state.config.resources.enumerate().filter(|(_, resource)| resource.is_promotable) {

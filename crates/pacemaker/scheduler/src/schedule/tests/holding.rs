@@ -264,3 +264,26 @@ fn an_address_follows_the_switchover_of_an_unmanaged_clone() {
         ["start ip n2", "stop ip n1"]
     );
 }
+
+/// The promotion should leave `n1`, but the demotion waits for the unmanaged `app`. `web` follows `ip`, which follows the promotion.
+fn with_held_switchover() -> Example {
+    let settings = "first-action='stop' then-action='demote' symmetrical='false'";
+    let example = Example::default().running("ip", "").running("web", "").grouped("site");
+    let example = example.with_promotable("db", [10, 1000]).running("app", "is-managed=false");
+    let example = example.colocate_with("site", "db-clone", WITH_PROMOTED);
+    example.order_with("db-clone", "site", AFTER_PROMOTION).order_with("app", "db-clone", settings)
+}
+
+#[test]
+fn no_dependent_stops_for_a_demotion_that_cannot_happen() {
+    let example = with_held_switchover().running("job", "").order("site", "job");
+    let schedule = example.schedule();
+    let origin = Obstacle::Awaits(step(&schedule, Phase::Stop, "app"));
+    assert_eq!(schedule.plan.obstacle(step(&schedule, Phase::Demote, "db:0")), Some(origin));
+    assert_eq!(calls(&schedule), [""; 0]);
+}
+
+#[test]
+fn a_banned_dependent_stops_although_the_demotion_cannot_happen() {
+    assert_eq!(calls(&with_held_switchover().ban("site", "n1").schedule()), ["stop ip n1", "stop web n1"]);
+}
