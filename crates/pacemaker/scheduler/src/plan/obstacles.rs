@@ -68,10 +68,14 @@ pub(super) fn solve(
     causes: &Solution<Cause>,
     migrations: &Migrations,
 ) -> Solution<Obstacle> {
+    let pinned = pinned(state, outline, needs);
     Solution::of(state, |rules| {
         for (index, resource) in state.config.resources.enumerate() {
             let mut previous = None;
             for step in Phase::ALL.map(|phase| phase.of(index)) {
+                if let Some(obstacle) = pinned.get(step) {
+                    rules.all(&[], step, obstacle);
+                }
                 if let Some(obstacle) = shortfalls.get(step) {
                     rules.all(&[], step, obstacle);
                 } else if !resource.is_primitive() {
@@ -119,13 +123,7 @@ pub(super) fn solve(
                 || causes.has(first)
                 || state.resource_state(first.resource).blocked.is_some()
                 || awaits_stuck_step(state, outline, need);
-            // A fencing does not wait for anything.
-            let is_implied = !need.dependent.phase.raises_role()
-                && state
-                    .activity(need.dependent.resource)
-                    .all(|presence| outline.access[presence.node].is_fenced());
-            let is_forfeited = !need.dependent.phase.raises_role() && outline.forfeits.has(need.dependent);
-            if causes.has(need.dependent) && is_awaited && !is_implied && !is_forfeited {
+            if causes.has(need.dependent) && is_awaited && !is_unconditional(state, outline, need.dependent) {
                 add_need(rules, need);
             }
             if need.bond == Bond::Lasting {
@@ -133,6 +131,39 @@ pub(super) fn solve(
             }
         }
     })
+}
+
+/// Whether a stop or demotion waits for nothing, because a fencing stands for it or its role is forfeited.
+fn is_unconditional(state: &ClusterState, outline: &Outline, step: Step) -> bool {
+    let is_implied =
+        || state.activity(step.resource).all(|presence| outline.access[presence.node].is_fenced());
+    !step.phase.raises_role() && (is_implied() || outline.forfeits.has(step))
+}
+
+/// The stops that a chain of orderings puts after the stop of an unmanaged or blocked resource. The chain holds even if the
+/// resources in between have no reason to stop.
+fn pinned(state: &ClusterState, outline: &Outline, needs: &[Need<'_>]) -> Solution<Obstacle> {
+    Solution::of(state, |rules| {
+        for need in needs {
+            let Need { dependent, prerequisite: first, scope, .. } = *need;
+            let is_link = [first.phase, dependent.phase] == [Phase::Stop; 2] && matches!(scope, Scope::Any);
+            if !is_link || is_unconditional(state, outline, dependent) {
+                continue;
+            }
+
+            if is_whole(state, first.resource) && is_stuck(state, first) {
+                rules.all(&[], dependent, Obstacle::Awaits(first));
+            }
+            for part in state.config.primitives(first.resource) {
+                rules.all(&[Phase::Stop.of(part)], dependent, Obstacle::Awaits(first));
+            }
+        }
+    })
+}
+
+/// Whether a resource holds back a step as a whole. The instances of a managed clone do so one by one.
+fn is_whole(state: &ClusterState, resource: ResourceIdx) -> bool {
+    state.config.instances(resource).is_empty() || !state.is_controlled(resource)
 }
 
 /// Whether the step would take a resource outside the cluster's control out of a role that it has.
@@ -150,9 +181,7 @@ fn is_released(state: &ClusterState, primitive: ResourceIdx) -> bool {
 /// Whether a dependent has to wait for a stop or demotion that cannot happen, because its resource is unmanaged or blocked.
 fn awaits_stuck_step(state: &ClusterState, outline: &Outline, need: &Need<'_>) -> bool {
     let Need { dependent, prerequisite: first, .. } = *need;
-    let instances = state.config.instances(first.resource);
-    let is_whole = instances.is_empty() || !state.is_controlled(first.resource);
-    if is_whole && first.phase == Phase::Stop {
+    if is_whole(state, first.resource) && first.phase == Phase::Stop {
         // As with Pacemaker, a takeover goes ahead if the administrator controls the resource that should make way for it.
         let is_takeover = dependent.phase.raises_role() && need.bond == Bond::Lasting;
         let mut parts = state.config.primitives(first.resource);

@@ -287,3 +287,17 @@ fn no_dependent_stops_for_a_demotion_that_cannot_happen() {
 fn a_banned_dependent_stops_although_the_demotion_cannot_happen() {
     assert_eq!(calls(&with_held_switchover().ban("site", "n1").schedule()), ["stop ip n1", "stop web n1"]);
 }
+
+/// Pacemaker decides in the same way.
+#[test]
+fn an_unmanaged_resource_holds_a_whole_chain_of_stops() {
+    let settings = "first-action='stop' then-action='stop' symmetrical='false'";
+    for (meta, restarts) in [("maintenance=true", false), ("", true)] {
+        let example = Example::default().running("vm", meta).cloned("gfs", "").cloned("dlm", "");
+        let example = example.started("gfs", 1, 0).started("gfs", 2, 0).started("dlm", 1, 0);
+        let example = example.recorded("dlm", 2, "start=0@1 monitor=1@2");
+        let example =
+            example.order_with("vm", "gfs-clone", settings).order_with("gfs-clone", "dlm-clone", settings);
+        assert_eq!(calls(&example.schedule()).contains(&"stop dlm n2".into()), restarts, "{meta}");
+    }
+}
