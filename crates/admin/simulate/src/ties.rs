@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use base::{Score, Text, text};
+use base::{Score, Task, Text, text};
 use scheduler::config::Configuration;
 use scheduler::constraints::Constraints;
 use scheduler::{ResourceIdx, Role};
@@ -125,6 +125,7 @@ pub fn untied(config: &Configuration, constraints: &Constraints) -> Vec<Untied> 
     }
 
     let links = links(config, constraints);
+    let prerequisites = prerequisites(config, constraints, &links);
     let mut chains = BTreeMap::new();
     let mut found: Vec<Untied> = Vec::new();
     for (&dependent, primaries) in &links {
@@ -143,7 +144,18 @@ pub fn untied(config: &Configuration, constraints: &Constraints) -> Vec<Untied> 
         let Some((heaviest, leader)) = separate.pop() else { continue };
 
         for (primary, follower) in separate {
-            let tie = [follower, leader].map(|unit| unit.side(config));
+            let [own, other] = [primary, heaviest].map(|unit| chains[&unit].as_deref().unwrap_or_default());
+            if are_kept_apart(config, constraints, own, other) {
+                continue;
+            }
+
+            // The follower would wait for a promotion, which needs a running instance, which waits for the follower.
+            let mut tie = [follower, leader].map(|unit| unit.side(config));
+            if leader.is_promoted
+                && may_await(&prerequisites, Unit { is_promoted: false, ..leader }, follower)
+            {
+                tie.reverse();
+            }
             if found.iter().all(|known| known.tie != tie) {
                 let primaries = [primary, heaviest].map(|unit| unit.side(config));
                 found.push(Untied { dependent: dependent.side(config), primaries, tie });
@@ -166,6 +178,55 @@ fn links(config: &Configuration, constraints: &Constraints) -> Links {
         }
     }
     links
+}
+
+/// For each unit, those without which it cannot take its role, because of a mandatory colocation or ordering.
+fn prerequisites(
+    config: &Configuration,
+    constraints: &Constraints,
+    links: &Links,
+) -> BTreeMap<Unit, Vec<Unit>> {
+    let mut all = BTreeMap::<Unit, Vec<Unit>>::new();
+    for (&dependent, primaries) in links {
+        let mandatory = primaries.iter().filter(|(_, is_mandatory)| *is_mandatory);
+        all.entry(dependent).or_default().extend(mandatory.map(|(primary, _)| *primary));
+    }
+
+    let unit = |(resource, task): (ResourceIdx, Task)| match task {
+        Task::Start => Some(Unit::of(config, resource, None)),
+        Task::Promote => Some(Unit::of(config, resource, Some(Role::Promoted))),
+        _ => None,
+    };
+    for ordering in constraints.prerequisites() {
+        if let [Some(first), Some(then)] = ordering.map(unit) {
+            all.entry(then).or_default().push(first);
+        }
+    }
+    all
+}
+
+/// Whether a chain of prerequisites leads from one unit to another, or is too long to rule that out.
+fn may_await(prerequisites: &BTreeMap<Unit, Vec<Unit>>, later: Unit, earlier: Unit) -> bool {
+    let mut seen = BTreeSet::from([later]);
+    let mut unvisited = vec![later];
+    while let Some(unit) = unvisited.pop() {
+        if unit == earlier || seen.len() > CHAIN_MAX {
+            return true;
+        }
+        let direct = prerequisites.get(&unit).into_iter().flatten().copied();
+        let instances = Unit { is_promoted: false, ..unit };
+        unvisited.extend(direct.chain([instances]).filter(|next| seen.insert(*next)));
+    }
+    false
+}
+
+/// Whether a negative colocation relates two chains. A positive one would contradict it.
+fn are_kept_apart(config: &Configuration, constraints: &Constraints, one: &[Unit], other: &[Unit]) -> bool {
+    let contains = |chain: &[Unit], resource| chain.iter().any(|unit| unit.top == config.top(resource));
+    constraints.colocations.iter().filter(|it| it.score < Score::ZERO).any(|it| {
+        (contains(one, it.dependent) && contains(other, it.primary))
+            || (contains(other, it.dependent) && contains(one, it.primary))
+    })
 }
 
 /// The units with a single node that a primary follows, itself included, the nearest first. An optional colocation counts

@@ -83,6 +83,27 @@ fn primaries_that_cannot_part_or_have_been_considered_are_not_reported() {
 }
 
 #[test]
+fn a_resource_that_starts_before_a_clone_is_not_tied_to_its_promotion() {
+    let both = [with("site", "vip", "INFINITY"), with("site", "db-clone:Promoted", "INFINITY")].concat();
+    let order = |first| format!("<rsc_order id='o' first='{first}' then='db-clone'/>");
+    for earlier in [order("vip"), order("job") + &with("job", "vip", "INFINITY")] {
+        assert_eq!(
+            commands(&[both.clone(), earlier]),
+            ["pcs constraint colocation add Promoted db-clone with vip"]
+        );
+    }
+    assert_eq!(commands(&[both, order("job")]), ["pcs constraint colocation add vip with Promoted db-clone"]);
+}
+
+#[test]
+fn no_colocation_is_advised_against_a_negative_one() {
+    let both = [with("site", "vip", "INFINITY"), with("site", "share", "INFINITY")].concat();
+    for apart in [with("vip", "share", "-INFINITY"), with("fs", "vip", "-100")] {
+        assert_eq!(commands(&[both.clone(), apart]), [""; 0]);
+    }
+}
+
+#[test]
 fn the_reason_names_all_primaries() {
     let mut constraints =
         Vec::from(["vip", "share", "archive"].map(|primary| with("job", primary, "INFINITY")));
