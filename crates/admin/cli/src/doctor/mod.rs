@@ -181,11 +181,18 @@ fn run(call: &Call) -> i32 {
     if let Some(timeouts) = &timeouts {
         print_timeouts(timeouts);
     }
-    for warning in warnings {
+    for warning in without_repetitions(warnings) {
         sys::outln!("! {warning}");
     }
     print_fence_race(call);
     i32::from(!is_healthy)
+}
+
+/// Every node reports the warnings about the configuration.
+fn without_repetitions(mut warnings: Vec<String>) -> Vec<String> {
+    let mut seen = std::collections::BTreeSet::new();
+    warnings.retain(|warning| seen.insert(warning.clone()));
+    warnings
 }
 
 /// Upstream runs such a pair in the same way, so the warning does not change the exit status.
@@ -561,4 +568,15 @@ fn network() -> Vec<Check> {
         Some(failed(text, networkd::remedy(&file)))
     });
     forgetful.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_warning_that_several_nodes_report_is_printed_once() {
+        let warnings = ["two primaries", "a unit on n2", "two primaries"].map(String::from);
+        assert_eq!(without_repetitions(warnings.into()), ["two primaries", "a unit on n2"]);
+    }
 }
