@@ -116,6 +116,7 @@ impl Translate for Change {
             Kind::Promote => format!("{id} se promueve en {to}"),
             Kind::Demote => format!("{id} se degrada en {to}"),
             Kind::Nowhere => format!("{id} no puede iniciarse en ningún nodo"),
+            Kind::Unrecovered => format!("{id} sigue en fallo en {from}"),
             Kind::Stalled => match &self.obstacle {
                 Some(reason) => format!("{id} queda en espera: {}", reason.kind.spanish()),
                 None => format!("{id} queda en espera"),

@@ -99,5 +99,6 @@ fn name(kind: Kind) -> &'static str {
         Kind::Demote => "demote",
         Kind::Nowhere => "nowhere",
         Kind::Stalled => "stalled",
+        Kind::Unrecovered => "unrecovered",
     }
 }

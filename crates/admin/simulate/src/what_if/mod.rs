@@ -33,7 +33,7 @@ use xml::Document;
 
 use crate::inject::Injections;
 use crate::sim::{Request, run_shared};
-use crate::why::{Reason, obstacle, target_node};
+use crate::why::{Reason, held_recovery, obstacle, target_node};
 
 /// The most transitions that are simulated. A configuration that needs more is reported as never settling.
 const TRANSITIONS_MAX: usize = 20;
@@ -68,7 +68,7 @@ pub struct Change {
     pub kind: Kind,
     pub from: Vec<String>,
     pub to: Vec<String>,
-    /// Why it runs nowhere in the end, or why it is stalled.
+    /// Why it runs nowhere in the end, or why it is stalled or not recovered.
     pub obstacle: Option<Reason>,
 }
 
@@ -87,6 +87,8 @@ pub enum Kind {
     Nowhere,
     /// One of its actions waits for a loop of orderings, and never runs.
     Stalled,
+    /// It has failed, and cannot be stopped or demoted for its recovery.
+    Unrecovered,
 }
 
 /// Where each resource is active, and in which role.
@@ -174,7 +176,38 @@ fn predict_after(
         changes.extend(played.passing.stall(resource));
         found.changes.extend(changes);
     }
+    found.changes.extend(unrecovered(&cluster, &decision, &places_after));
     Ok(found)
+}
+
+/// The primitives that have failed since `before`, and remain so in their `places`.
+fn unrecovered(before: &ClusterState, decision: &Schedule, places: &Places) -> Vec<Change> {
+    let mut earlier = BTreeSet::new();
+    for (resource, observed) in primitive_states(before).filter(|(_, observed)| observed.failed) {
+        let id = resource.configured_id().to_string();
+        earlier
+            .extend(observed.active_on.iter().map(|node| (id.clone(), before.node_name(*node).to_string())));
+    }
+
+    let state = &decision.state;
+    let mut changes = Vec::new();
+    for (index, resource) in state.config.resources.enumerate().filter(|(_, it)| it.is_primitive()) {
+        let Some(reason) = held_recovery(decision, index) else { continue };
+        let id = resource.configured_id().to_string();
+        let is_new = |node: &String| {
+            places.get(&id).is_some_and(|on| on.contains_key(node))
+                && !earlier.contains(&(id.clone(), node.clone()))
+        };
+
+        let nodes =
+            state.resource_state(index).active_on.iter().map(|node| state.node_name(*node).to_string());
+        let nodes: Vec<_> = nodes.filter(is_new).collect();
+        if !nodes.is_empty() {
+            changes
+                .push(Change { obstacle: Some(reason), ..change(&id, Kind::Unrecovered, nodes, Vec::new()) });
+        }
+    }
+    changes
 }
 
 /// A partition without quorum stops its resources by itself, even where the transition would wait for a lost node.

@@ -30,6 +30,7 @@ impl fmt::Display for Change {
             Kind::Promote => write!(f, "{id} is promoted on {to}"),
             Kind::Demote => write!(f, "{id} is demoted on {to}"),
             Kind::Nowhere => write!(f, "{id} cannot start on any node"),
+            Kind::Unrecovered => write!(f, "{id} remains failed on {from}"),
             Kind::Stalled => match &self.obstacle {
                 Some(reason) => write!(f, "{id} {reason}"),
                 None => write!(f, "{id} is stalled"),

@@ -35,7 +35,7 @@ pub use roots::{Root, Roots};
 use scheduler::placement::ScoreStep;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Schedule};
 use waits::FencingWaits;
-pub(crate) use waits::{stall, target_node};
+pub(crate) use waits::{held_recovery, stall, target_node};
 
 /// Why one primitive is where it is.
 #[derive(Debug, Clone, PartialEq, Eq)]

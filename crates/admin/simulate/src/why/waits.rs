@@ -72,6 +72,14 @@ pub(crate) fn stall(schedule: &Schedule, primitive: ResourceIdx) -> Option<Reaso
     changes.min_by_key(|(position, _)| *position).map(|(_, reason)| reason)
 }
 
+/// Why a failed primitive cannot be demoted or stopped for its recovery; `None` if nothing holds that up.
+pub(crate) fn held_recovery(schedule: &Schedule, primitive: ResourceIdx) -> Option<Reason> {
+    let Schedule { state, plan, .. } = schedule;
+    let is_held = |step: &Step| plan.cause(*step).is_some() && !plan.performs(*step);
+    let step = [Phase::Demote, Phase::Stop].map(|phase| phase.of(primitive)).into_iter().find(is_held)?;
+    state.resource_state(primitive).failed.then(|| of_obstacle(schedule, step))
+}
+
 /// As in "the stop of web on n1".
 fn name_of(state: &ClusterState, action: &Action) -> String {
     let mut name = match action.step().map(|step| step.phase) {

@@ -119,6 +119,19 @@ fn a_lost_remote_node_is_fenced_and_a_lost_guest_is_restarted() {
     assert_eq!(of(&found, "web"), [(Kind::Restart, String::new(), "far".into())]);
 }
 
+#[test]
+fn a_failed_resource_that_cannot_stop_is_reported() {
+    let unmanaged =
+        r#"<meta_attributes id="m"><nvpair id="m-m" name="is-managed" value="false"/></meta_attributes>"#;
+    let order = r#"<rsc_order id="o1" first="web" first-action="stop" then="db" then-action="stop" symmetrical="false"/>"#;
+    let trial = Trial::new(cluster(UNFENCED, unmanaged, "", order, false), NOW_S, Zone::Fixed(0)).unwrap();
+    let outlook = trial.finish(fails("db")).unwrap();
+    assert_eq!(of(&outlook.found, "db"), [(Kind::Unrecovered, "alpha".into(), String::new())]);
+
+    let line = &outlook.lines()[0];
+    assert!(line.starts_with("db remains failed on alpha: ") && line.contains("web"), "{line}");
+}
+
 const WEB_ON_FAR: &str = r#"<rsc_location id="l1" rsc="web" node="far" score="100"/>"#;
 const GUEST: &str =
     r#"<meta_attributes id="g"><nvpair id="g-n" name="remote-node" value="far"/></meta_attributes>"#;
