@@ -4,6 +4,7 @@ use super::planning::{edited, element};
 use super::*;
 
 const FENCING: &str = "fencing-enabled=true have-watchdog=true";
+const WITH_PROMOTED: &str = "score='INFINITY' with-rsc-role='Promoted'";
 const AFTER_PROMOTION: &str = "first-action='promote' then-action='start'";
 
 /// The group of `ip` and `web` follows the promotion of `db` on `n1`. One member has failed to stop.
@@ -249,5 +250,54 @@ fn a_start_waits_for_the_stop_of_an_unmanaged_resource_only_if_the_ordering_is_a
         let settings = format!("first-action='stop' then-action='start' symmetrical='{is_symmetrical}'");
         let example = with_rival("is-managed=false", "start=0@1").order_with("test", "ip", &settings);
         assert_eq!(has(&example.schedule(), "ip_start_0 n2"), is_symmetrical);
+    }
+}
+
+#[test]
+fn an_address_follows_the_switchover_of_an_unmanaged_clone() {
+    let db = Example::default().cloned("db", "promotable=true is-managed=false");
+    let db = db.started("db", 1, 0).recorded("db", 2, "start=0@1 promote=0@2");
+    let example = db.running("ip", "").colocate_with("ip", "db-clone", WITH_PROMOTED);
+    let settings = "first-action='demote' then-action='stop' symmetrical='false'";
+    assert_eq!(
+        calls(&example.order_with("db-clone", "ip", settings).schedule()),
+        ["start ip n2", "stop ip n1"]
+    );
+}
+
+/// The promotion should leave `n1`, but the demotion waits for the unmanaged `app`. `web` follows `ip`, which follows the promotion.
+fn with_held_switchover() -> Example {
+    let settings = "first-action='stop' then-action='demote' symmetrical='false'";
+    let example = Example::default().running("ip", "").running("web", "").grouped("site");
+    let example = example.with_promotable("db", [10, 1000]).running("app", "is-managed=false");
+    let example = example.colocate_with("site", "db-clone", WITH_PROMOTED);
+    example.order_with("db-clone", "site", AFTER_PROMOTION).order_with("app", "db-clone", settings)
+}
+
+#[test]
+fn no_dependent_stops_for_a_demotion_that_cannot_happen() {
+    let example = with_held_switchover().running("job", "").order("site", "job");
+    let schedule = example.schedule();
+    let origin = Obstacle::Awaits(step(&schedule, Phase::Stop, "app"));
+    assert_eq!(schedule.plan.obstacle(step(&schedule, Phase::Demote, "db:0")), Some(origin));
+    assert_eq!(calls(&schedule), [""; 0]);
+}
+
+#[test]
+fn a_banned_dependent_stops_although_the_demotion_cannot_happen() {
+    assert_eq!(calls(&with_held_switchover().ban("site", "n1").schedule()), ["stop ip n1", "stop web n1"]);
+}
+
+/// Pacemaker decides in the same way.
+#[test]
+fn an_unmanaged_resource_holds_a_whole_chain_of_stops() {
+    let settings = "first-action='stop' then-action='stop' symmetrical='false'";
+    for (meta, restarts) in [("maintenance=true", false), ("", true)] {
+        let example = Example::default().running("vm", meta).cloned("gfs", "").cloned("dlm", "");
+        let example = example.started("gfs", 1, 0).started("gfs", 2, 0).started("dlm", 1, 0);
+        let example = example.recorded("dlm", 2, "start=0@1 monitor=1@2");
+        let example =
+            example.order_with("vm", "gfs-clone", settings).order_with("gfs-clone", "dlm-clone", settings);
+        assert_eq!(calls(&example.schedule()).contains(&"stop dlm n2".into()), restarts, "{meta}");
     }
 }
