@@ -220,3 +220,16 @@ fn changes_that_would_leave_no_holder_or_two_are_refused() {
         c.run("nodo3", &format!("{} 2>&1", declare(&[11, 12, 13]).replace(IP, "172.31.0.102")));
     assert!(status != 0 && text.contains("but not this address") && !text.contains("destroy"), "{text}");
 }
+
+#[test]
+fn a_removed_host_stops_also_in_a_cluster_with_other_resources() {
+    let Some(c) = pair("vip-removed") else { return };
+    c.ok("nodo1", "pcs resource create data ocf:pacemaker:Dummy --wait");
+    c.ok("nodo2", "ip link set eth0 down");
+    c.until("nodo2 is offline", |c| c.ok("nodo1", "relevo vip").contains("offline"));
+    c.ok("nodo1", &format!("{} --remove-node nodo2 --force", declare(&[11])));
+
+    c.ok("nodo2", "ip link set eth0 up");
+    c.until("nodo2 stops", |c| c.run("nodo2", "systemctl is-active corosync").0 != 0);
+    await_holders(&c, &["nodo1"]);
+}

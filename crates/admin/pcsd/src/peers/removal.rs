@@ -1,12 +1,11 @@
 //! Stops the cluster on a host that was removed from it while it was out of reach. Such a host still has its configuration,
 //! and would hold the virtual IPs beside the remaining nodes for good.
 //!
-//! This applies only to a cluster with a virtual IP, and without fencing or other resources. Nothing is erased or disabled.
+//! This applies only to a cluster with a virtual IP, which needs no quorum. Nothing is erased or disabled.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use admin::cluster::has_only_addresses;
 use admin::live::LiveStore;
 use admin::quorum_state::QuorumState;
 use admin::store::Store;
@@ -33,7 +32,7 @@ struct View {
 }
 
 impl View {
-    /// `None` unless a node is missing from a running cluster of virtual IPs.
+    /// `None` unless a node is missing from a running cluster that has a virtual IP.
     fn read() -> Option<View> {
         let conf = File::read(COROSYNC_CONF).and_then(|file| file.parse_cluster()).ok()?;
         let ring = QuorumState::local().ok()??;
@@ -44,7 +43,7 @@ impl View {
         }
 
         let cib = LiveStore::for_client("pcsd").load().ok()?;
-        if cib_model::vip::all(&cib).is_empty() || !has_only_addresses(&cib) {
+        if cib_model::vip::all(&cib).is_empty() {
             return None;
         }
 
