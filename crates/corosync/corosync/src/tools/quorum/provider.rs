@@ -8,7 +8,7 @@ const VOTEQUORUM: &str = "corosync_votequorum";
 
 pub(super) enum Provider {
     None,
-    Votequorum(VoteQuorum),
+    Votequorum(Box<VoteQuorum>),
     Other(String),
 }
 
@@ -21,7 +21,7 @@ impl Provider {
         }
 
         match text(cmap, "quorum.provider").map_err(unable("get the quorum provider"))? {
-            Some(name) if name == VOTEQUORUM => open_votequorum().map(Provider::Votequorum),
+            Some(name) if name == VOTEQUORUM => open_votequorum().map(Box::new).map(Provider::Votequorum),
             Some(name) => Ok(Provider::Other(name)),
             None => Ok(Provider::None),
         }
