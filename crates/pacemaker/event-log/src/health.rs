@@ -62,6 +62,9 @@ pub enum Reason {
     NoFailover,
     RunsTwice {
         nodes: Vec<String>,
+        /// It has the promoted role on those nodes.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_promoted: bool,
     },
     /// Another host answers for an address while a node is missing.
     MayRunTwice,
@@ -192,13 +195,8 @@ impl Problem {
             Reason::NoFailover => {
                 text!("{id} has no node to fail over to", "{id} no tiene ningún nodo al que conmutar")
             }
-            Reason::RunsTwice { nodes } => {
-                let nodes = Text { english: nodes.join(" and "), spanish: nodes.join(" y ") };
-                text!(
-                    "{id} was found active on {nodes} at the same time",
-                    "{id} se encontró activo a la vez en {nodes:#}"
-                )
-            }
+            Reason::RunsTwice { nodes, is_promoted: true } => found_twice(&[id], &[], nodes),
+            Reason::RunsTwice { nodes, is_promoted: false } => found_twice(&[], &[id], nodes),
             Reason::MayRunTwice => text!(
                 "{id} may be running on both {node} and a node that is cut off or hung",
                 "{id} puede estar activo a la vez en {node} y en un nodo aislado o bloqueado"
@@ -271,6 +269,30 @@ impl Problem {
             None => summary,
         }
     }
+}
+
+/// Says which resources were promoted, and which were active, on all of these nodes. One list may be empty.
+pub(crate) fn found_twice(promoted: &[&str], active: &[&str], nodes: &[String]) -> Text {
+    // The data of each resource must be checked, so this names more of them than other sentences do.
+    const NAMED_MAX: usize = 10;
+
+    let found = |ids: &[&str], role: Text| {
+        let names = if ids.len() <= NAMED_MAX { ids.join(", ").into() } else { Text::list(ids) };
+        match ids {
+            [_] => text!("{names} was found {role}", "{names:#} se encontró {role:#}"),
+            _ => text!("{names} were found {role}", "{names:#} se encontraron {role:#}s"),
+        }
+    };
+    let primaries = found(promoted, text!("promoted", "promovido"));
+    let others = found(active, text!("active", "activo"));
+    let all = match (promoted, active) {
+        ([], _) => others,
+        (_, []) => primaries,
+        _ => text!("{primaries} and {others}", "{primaries:#} y {others:#}"),
+    };
+
+    let nodes = Text { english: nodes.join(" and "), spanish: nodes.join(" y ") };
+    text!("{all} on {nodes} at the same time", "{all:#} a la vez en {nodes:#}")
 }
 
 impl fmt::Display for Problem {

@@ -111,7 +111,8 @@ impl Service<'_> {
         }
 
         let mut nodes = self.promoted();
-        if nodes.len() <= self.promoted_max().max(1) {
+        let is_promoted = nodes.len() > self.promoted_max().max(1);
+        if !is_promoted {
             // A live migration is active on both nodes.
             let settled = self
                 .instances
@@ -122,7 +123,7 @@ impl Service<'_> {
 
         nodes.sort();
         let nodes = nodes.into_iter().map(|node| self.state.node_name(node).to_string()).collect();
-        Some(self.problem(Level::Down, Origin::Fault, Reason::RunsTwice { nodes }))
+        Some(self.problem(Level::Down, Origin::Fault, Reason::RunsTwice { nodes, is_promoted }))
     }
 
     /// A node on which it may have this role, without the cluster being able to tell or to stop it.

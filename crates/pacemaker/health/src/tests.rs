@@ -73,7 +73,7 @@ fn a_primitive_is_ok_only_if_it_runs_once_and_can_fail_over() {
     assert_eq!(of(&ban("n1"), ["", "offline"]), (Level::Down, Some((Reason::NotRunning, Origin::Fault))));
     assert_eq!(of("", ["a:stop:1", ""]), (Level::Unknown, Some((Reason::Unconfirmed, Origin::Fault))));
 
-    let twice = Reason::RunsTwice { nodes: vec!["n1".into(), "n2".into()] };
+    let twice = Reason::RunsTwice { nodes: vec!["n1".into(), "n2".into()], is_promoted: false };
     assert_eq!(of("", ["a:start:0"; 2]), (Level::Down, Some((twice, Origin::Fault))));
 }
 
@@ -86,7 +86,7 @@ fn a_clone_needs_its_replicas_and_one_primary() {
 
     assert_eq!(of(["a:promote:0", "a:start:0"]).level, Level::Ok);
     assert_eq!(of(["a:start:0"; 2]).problems[0].reason, Reason::NoPrimary);
-    assert!(matches!(of(["a:promote:0"; 2]).problems[0].reason, Reason::RunsTwice { .. }));
+    assert!(matches!(of(["a:promote:0"; 2]).problems[0].reason, Reason::RunsTwice { is_promoted: true, .. }));
 
     let lacking = of(["a:promote:0", "a:start:1"]);
     assert_eq!(lacking.services["c"], Level::Degraded);

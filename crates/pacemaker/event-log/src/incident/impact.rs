@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::{Text, text};
 
 use super::{Bound, Incident, State, Trigger, Wait};
-use crate::health::{Level, Problem, Reason};
+use crate::health::{Level, Problem, Reason, found_twice};
 use crate::history::{Outage, downtimes_ms, duration};
 
 /// Downtimes that differ by less than this are given as one.
@@ -22,8 +22,8 @@ impl Incident {
         if let Some(present) = self.present_impact() {
             return present;
         }
-        if let Some(duplicate) = self.duplicates.first() {
-            return duplicate.summary();
+        if let Some(duplicates) = self.duplicate_impact() {
+            return duplicates;
         }
 
         // The downtime is no longer the news after a later outage, or once its cause has been repaired.
@@ -44,6 +44,23 @@ impl Incident {
             }
             None => text!("no downtime was observed", "no se observó inactividad"),
         }
+    }
+
+    /// Names all resources that have run twice, in one sentence for each set of nodes.
+    fn duplicate_impact(&self) -> Option<Text> {
+        let mut by_nodes: BTreeMap<&[String], (Vec<&str>, Vec<&str>)> = BTreeMap::new();
+        for problem in &self.duplicates {
+            if let Reason::RunsTwice { nodes, is_promoted } = &problem.reason {
+                let (promoted, active) = by_nodes.entry(nodes).or_default();
+                let ids = if *is_promoted { promoted } else { active };
+                ids.extend(problem.resource.as_deref());
+            }
+        }
+
+        let sentences =
+            by_nodes.iter().map(|(nodes, (promoted, active))| found_twice(promoted, active, nodes));
+        let all = sentences.reduce(|list, next| text!("{list}; {next}", "{list:#}; {next:#}"));
+        all.or_else(|| self.duplicates.first().map(Problem::summary))
     }
 
     fn has_caused_outage(&self, problem: &Problem) -> bool {

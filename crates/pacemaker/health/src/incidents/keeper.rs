@@ -327,7 +327,7 @@ impl Keeper {
         let helpers = &step.health.helpers;
         let is_helper = |it: &Problem| it.resource.as_ref().is_some_and(|id| helpers.contains(id));
         for problem in decision.problems.iter().filter(|it| !is_helper(it)) {
-            let Reason::RunsTwice { nodes } = &problem.reason else { continue };
+            let Reason::RunsTwice { nodes, .. } = &problem.reason else { continue };
             let claim = Claim::of(problem);
             let is_meant = |row: &Row| {
                 row.claims.contains(&claim) || nodes.iter().any(|it| row.has(&Subject::Node(it.clone())))

@@ -106,7 +106,8 @@ fn add_takeovers(united: &mut Incident, side: &Incident, peer: &Incident) {
         if was_on_peer && !was_given_up && !is_known {
             let mut nodes = Vec::from_iter(outage.to_node.iter().chain([&outage.from_node]).cloned());
             nodes.sort();
-            let problem = Problem::new(Level::Down, Reason::RunsTwice { nodes });
+            let problem =
+                Problem::new(Level::Down, Reason::RunsTwice { nodes, is_promoted: outage.is_promotion });
             united.duplicates.push(Problem { resource: Some(id.clone()), ..problem });
         }
     }

@@ -98,3 +98,30 @@ fn the_stop_of_a_second_copy_is_no_outage() {
     outages.update(&health(&pair(["", "a:start:0"]), &[]), &events, 1_000);
     assert_eq!(outages.all().count(), 0);
 }
+
+#[test]
+fn a_split_names_every_service_that_has_run_twice() {
+    let side = |observer: &str, lost: &str| {
+        let trigger = Trigger::NodeLost { nodes: vec![lost.into()], quorum_lost: false };
+        Row::new(Incident { observer: Some(observer.into()), ..Incident::new("i".into(), 0, trigger) })
+    };
+    let mut successor = side("n2", "n1");
+    for id in ["fs", "app", "ip", "mail", "db"] {
+        successor.incident.outages.push(event_log::history::Outage {
+            resource: id.into(),
+            from_node: "n1".into(),
+            to_node: Some("n2".into()),
+            time: event_log::history::Interval { from_ms: 0, to_ms: 1_000 },
+            is_promotion: id == "db",
+            is_unobserved: false,
+            undetected_ms: 0,
+            is_address_kept: false,
+        });
+    }
+
+    let united = crate::incidents::splits::unite(&side("n1", "n2"), &successor);
+    assert_eq!(
+        united.incident.brief(1_000).impact.english,
+        "db was found promoted and fs, app, ip, mail were found active on n1 and n2 at the same time"
+    );
+}

@@ -254,7 +254,7 @@ impl<'a> Finder<'a> {
         for problem in decision.problems.iter().filter(|it| it.level == Level::Down) {
             let Some(resource) = problem.resource.as_deref() else { continue };
             let known = match &problem.reason {
-                Reason::RunsTwice { nodes } => {
+                Reason::RunsTwice { nodes, .. } => {
                     let is_apart = |it: &Problem| {
                         it.is_missing_node() && it.node.as_ref().is_some_and(|node| nodes.contains(node))
                     };
