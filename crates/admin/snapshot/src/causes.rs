@@ -330,12 +330,6 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
     if let Some(node) = standby.filter(|_| lacks_node && problem.origin == Origin::Expected) {
         finding.cause = Some(Cause::Reported(text!("{node} is in standby", "{node} está en standby")));
         finding.remedy = Some(Remedy::EndStandby(node.clone()));
-    } else if lacks_node
-        && problem.origin == Origin::Expected
-        && let Some(absence) = snapshot.health.accepted.iter().find(|it| it.is_missing_node())
-    {
-        finding.cause = Some(Cause::Reported(absence.summary()));
-        finding.remedy = absence.node.clone().map(Remedy::StartNode);
     } else if lacks_node && let Some(reason) = failover_obstacle(problem, &snapshot.health, trials) {
         finding.cause = Some(Cause::Scheduler(reason.kind));
         finding.remedy = reason.remedy.or(finding.remedy);

@@ -118,6 +118,8 @@ impl Health {
         health.name_pending_operations(&schedule.state);
 
         health.sort_problems();
+        // An absence explains the problems that follow it in the list.
+        health.accepted.sort_by_key(|it| !it.is_missing_node());
 
         // A service that a failure has left in doubt is an outage, and must not look like maintenance.
         let has_dc = schedule.state.config.dc.is_some();

@@ -4,6 +4,7 @@ use base::Score;
 use scheduler::observed::NodeState;
 use scheduler::{ClusterState, NodeIdx};
 
+use crate::keys::Silenced;
 use crate::{
     Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lacks_quorum, needs_quorum, trials,
 };
@@ -55,16 +56,42 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
         }
     }
 
+    let is_absence_silenced = is_absence_silenced(state, facts, &health.silenced);
     for problem in found {
         let names = problem.node.as_deref();
         let acceptances = accepted::acceptances(&health.silenced, &problem, names.as_slice(), facts);
-        if acceptances.is_empty() {
+        let is_implied = is_absence_silenced && follows_from_absence(&problem);
+        if acceptances.is_empty() && !is_implied {
             health.problems.push(problem);
         } else {
             health.accepted.push(problem);
             health.acceptances.extend(acceptances);
         }
     }
+}
+
+/// Whether a node is missing, and silences cover all nodes that are out of use.
+pub(crate) fn is_absence_silenced(state: &ClusterState, facts: &Facts, silenced: &Silenced) -> bool {
+    let mut has_absence = false;
+    for node in state.config.nodes.indices() {
+        let own = state.node_state(node);
+        if let Some(problem) = missing(state, node, facts, false) {
+            if accepted::acceptances(silenced, &problem, &[state.node_name(node)], facts).is_empty() {
+                return false;
+            }
+            has_absence = true;
+        } else if own.standby || own.maintenance {
+            return false;
+        }
+    }
+    has_absence
+}
+
+/// Whether a problem only states the redundancy that is lost while a node is out of use.
+pub(crate) fn follows_from_absence(problem: &Problem) -> bool {
+    matches!(problem.reason, Reason::NoFailover | Reason::MissingInstances { .. } | Reason::LastVote)
+        && problem.origin == Origin::Expected
+        && problem.detail.is_none()
 }
 
 pub(crate) fn unfenceable(state: &ClusterState, facts: &Facts) -> Option<Problem> {

@@ -218,11 +218,14 @@ struct Assessment<'a, 't> {
 pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, health: &mut Health) {
     let state = &schedule.state;
     let assessment = Assessment::new(schedule, facts, trials);
+    let is_absence_silenced = crate::nodes::is_absence_silenced(state, facts, &health.silenced);
 
     for service in all(state) {
         let mut problems = assessment.problems(&service);
         health.primitives.insert(service.id.into(), assessment.describe(&service, &problems));
-        let accepted: Vec<_> = problems.extract_if(.., |it| service.accept(it, facts, health)).collect();
+        let is_implied = |it: &Problem| is_absence_silenced && crate::nodes::follows_from_absence(it);
+        let accepted: Vec<_> =
+            problems.extract_if(.., |it| service.accept(it, facts, health) || is_implied(it)).collect();
         health.accepted.extend(accepted);
 
         if assessment.checks.helpers.contains(service.id) {

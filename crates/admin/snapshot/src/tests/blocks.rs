@@ -203,3 +203,22 @@ fn only_a_cluster_of_addresses_needs_no_step_for_its_missing_fencing() {
     assert!(!has_step(address));
     assert!(has_step(&(primitives(&["a"]) + address)));
 }
+
+#[test]
+fn the_silence_of_an_absent_node_covers_the_lost_redundancy_but_no_other_fault() {
+    let silenced = |nodes: &[&[&str]]| {
+        let key = "<nvpair id='k' name='relevo-silenced-warnings' value='node:n2'/></cluster_property_set>";
+        let cib = cluster(&primitives(&["a"]), nodes).replace("</cluster_property_set>", key);
+        of_text(&cib, &Outside::default())
+    };
+
+    let alone = silenced(&[&["a"], &["offline"]]);
+    assert_eq!(alone.health.level, health::Level::Ok);
+    assert_eq!(alone.health.services["a"], health::Level::Ok);
+    assert!(blocks(&alone).is_empty(), "{:?}", blocks(&alone));
+    assert_eq!(Vec::from_iter(alone.silenced_problems().map(|it| it.subject.as_str())), ["n2"]);
+
+    assert_eq!(silenced(&[&["a"], &["offline"], &["a:full"]]).health.level, health::Level::Degraded);
+    assert_eq!(silenced(&[&["a:full"], &["offline"]]).health.level, health::Level::Down);
+    assert_eq!(silenced(&[&["a"], &["offline"], &["offline"]]).health.services["a"], health::Level::Degraded);
+}
