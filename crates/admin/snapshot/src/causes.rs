@@ -130,6 +130,15 @@ fn lacks_network(node: &Node) -> bool {
     node.checks.iter().any(|it| it.is_network && it.state == CheckState::Failing)
 }
 
+/// The address of a holder whose checks pass, if the problem is that another host answers for it too.
+fn contested_address<'a>(problem: &Problem, snapshot: &'a Snapshot) -> Option<&'a String> {
+    let place = &snapshot.health.primitives.get(problem.resource.as_ref()?)?.place;
+    let is_warning =
+        problem.level == Level::Degraded && problem.reason == Reason::CheckFailed { since_ms: None };
+    let is_holder = place.nodes.contains(problem.node.as_ref()?);
+    place.address.as_ref().filter(|_| place.is_contested && is_warning && is_holder)
+}
+
 /// The repair, and for an address that is stuck on the failing node also the command that lets it move.
 fn check_remedy(check: &Problem, snapshot: &Snapshot) -> Remedy {
     let id = check.resource.as_deref().unwrap_or_default();
@@ -141,6 +150,11 @@ fn check_remedy(check: &Problem, snapshot: &Snapshot) -> Remedy {
         text!(
             "repair the --on-gain command on {node}, then pcs resource refresh {hook}",
             "repare el comando de --on-gain en {node} y después pcs resource refresh {hook}"
+        )
+    } else if let Some(address) = contested_address(check, snapshot) {
+        text!(
+            "remove {address} from the other host that answers for it",
+            "quite {address} del otro equipo que responde por esa dirección"
         )
     } else if is_network {
         text!(
@@ -337,6 +351,9 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
         && snapshot.resource(subject).is_some_and(|it| !it.is_managed && !snapshot.is_maintenance)
     {
         finding.remedy = Some(Remedy::ManageResource(subject.into()));
+    } else if contested_address(problem, snapshot).is_some() {
+        finding.summary =
+            text!("the address of {subject} is in use twice", "la dirección de {subject} está duplicada");
     } else if let Some(node) = drained_node(problem, snapshot) {
         finding.summary = text!(
             "{subject} is being moved off {node}, which is in standby",

@@ -222,3 +222,20 @@ fn the_silence_of_an_absent_node_covers_the_lost_redundancy_but_no_other_fault()
     assert_eq!(silenced(&[&["a:full"], &["offline"]]).health.level, health::Level::Down);
     assert_eq!(silenced(&[&["a"], &["offline"], &["offline"]]).health.services["a"], health::Level::Degraded);
 }
+
+#[test]
+fn a_foreign_host_with_the_address_is_not_blamed_on_the_holder() {
+    let resources = "<primitive id='a' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='i'>\
+        <nvpair id='v' name='ip' value='192.0.2.1'/></instance_attributes></primitive>\
+        <primitive id='a-check' class='ocf' provider='relevo' type='healthcheck'/>";
+    let holder = ["a", "a-check=1000", "a-check-conflict=1", "a-check-warning=another host answers"];
+    let cib = cluster(resources, &[&holder, &["a-check=1000"]])
+        .replace(AGENT, "class='ocf' provider='heartbeat' type='IPaddr2'");
+
+    let expected = [
+        "the address of a is in use twice",
+        "another host answers",
+        "remove 192.0.2.1 from the other host that answers for it",
+    ];
+    assert_eq!(blocks(&of_text(&cib, &Outside::default()))[0], expected);
+}
