@@ -3,7 +3,7 @@
 use base::iso8601::Zone;
 use base::{Text, text};
 use event_log::incident::{FenceCause, Trigger};
-use health::{Facts, Origin, Reason};
+use health::{Facts, FailedStop, Origin, Reason};
 use status::Remedy;
 
 use crate::{Finding, Node, NodeKind, NodeState, Snapshot};
@@ -18,6 +18,8 @@ pub enum Absence {
         by: String,
         time: String,
         cause: FenceCause,
+        /// The stop that had failed there when the scheduler had it fenced.
+        failed_stop: Option<FailedStop>,
     },
 }
 
@@ -40,6 +42,10 @@ pub(crate) fn record(snapshot: &mut Snapshot, facts: &Facts, zone: Zone) {
             Some(success) if node.state == NodeState::Offline => Some(Absence::Fenced {
                 by: success.by.clone(),
                 time: zone.time(success.at_ms.div_euclid(1_000)).zoned_text(),
+                failed_stop: facts
+                    .failed_stop(&node.name)
+                    .filter(|_| matches!(cause, FenceCause::Scheduler { .. }))
+                    .cloned(),
                 cause,
             }),
             _ if is_lost => Some(Absence::Lost),
@@ -53,7 +59,7 @@ pub(crate) fn record(snapshot: &mut Snapshot, facts: &Facts, zone: Zone) {
 pub(crate) fn describe(snapshot: &Snapshot, name: &str) -> Option<Text> {
     let node = snapshot.node(name)?;
     Some(match node.absence.as_ref()? {
-        Absence::Fenced { by, time, cause } => text!(
+        Absence::Fenced { by, time, cause, .. } => text!(
             "{name} was fenced by {by} at {time} ({cause})",
             "{by} hizo el fencing de {name} el {time} ({cause:#})"
         ),
@@ -68,9 +74,23 @@ pub(crate) fn describe(snapshot: &Snapshot, name: &str) -> Option<Text> {
     })
 }
 
+/// What the agent reported of the stop for which a node was fenced.
+pub(crate) fn describe_failed_stop(snapshot: &Snapshot, name: &str) -> Option<Text> {
+    let Some(Absence::Fenced { failed_stop: Some(stop), .. }) = &snapshot.node(name)?.absence else {
+        return None;
+    };
+    let id = &stop.resource;
+    let words = event_log::one_line(&stop.reason);
+    Some(text!(
+        "stop of {id} failed on {name}: {words}",
+        "la operación stop de {id} falló en {name}: {words}"
+    ))
+}
+
 pub(crate) fn remedy(snapshot: &Snapshot, name: &str) -> Remedy {
     match snapshot.node(name).and_then(|it| it.absence.as_ref()) {
         Some(Absence::Lost) => Remedy::RestoreNode(name.into()),
+        Some(Absence::Fenced { failed_stop: Some(_), .. }) => Remedy::RepairNode(name.into()),
         _ => Remedy::StartNode(name.into()),
     }
 }
@@ -92,7 +112,7 @@ pub(crate) fn restore_votes(snapshot: &Snapshot) -> Option<Remedy> {
 
     // A fenced node is known not to run in another partition.
     if let Some(node) = missing.iter().find(|it| matches!(it.absence, Some(Absence::Fenced { .. }))) {
-        return Some(Remedy::StartNode(node.name.clone()));
+        return Some(remedy(snapshot, &node.name));
     }
     if !snapshot.lacks_quorum() {
         return Some(remedy(snapshot, first));

@@ -14,6 +14,7 @@ use crate::{Code, Failure, Finding, Resource, Snapshot, absences};
 
 pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
     for node in finding.problems.iter().filter(|it| it.is_missing_node()).flat_map(|it| &it.node) {
+        finding.evidence.extend(absences::describe_failed_stop(snapshot, node));
         finding.evidence.extend(absences::describe(snapshot, node));
     }
 

@@ -57,6 +57,8 @@ pub enum Remedy {
     StartNode(String),
     /// For a node that has stopped answering and has not been fenced.
     RestoreNode(String),
+    /// For a node that was fenced because a resource failed to stop there.
+    RepairNode(String),
     EndStandby(String),
     EndMaintenance(String),
     /// pcs changes only permanent node attributes.
@@ -168,7 +170,9 @@ impl Remedy {
             }
             Self::ShowMembers => "pcs status --full".into(),
             Self::UnblockQuorum => "pcs quorum unblock".into(),
-            Self::StartNode(node) | Self::RestoreNode(node) => format!("pcs cluster start {node}"),
+            Self::StartNode(node) | Self::RestoreNode(node) | Self::RepairNode(node) => {
+                format!("pcs cluster start {node}")
+            }
             Self::EndStandby(node) => format!("pcs node unstandby {node}"),
             Self::EndMaintenance(node) => format!("pcs node unmaintenance {node}"),
             Self::DeleteTransientAttribute { node, name } => {
@@ -244,7 +248,9 @@ impl Remedy {
                 "or, if this is intended: relevo warnings silence boot",
                 "o, si es intencionado: relevo warnings silence boot"
             ),
-            Self::CleanUpResource(_) => text!("after fixing the cause", "tras corregir la causa"),
+            Self::CleanUpResource(_) | Self::RepairNode(_) => {
+                text!("after fixing the cause", "tras corregir la causa")
+            }
             Self::RepairResource { nodes, .. } => {
                 let nodes = Text::list(nodes);
                 text!("after fixing the cause on {nodes}", "tras corregir la causa en {nodes:#}")

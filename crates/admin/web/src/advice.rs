@@ -76,6 +76,10 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
             small { (say!(l, "Check the power and the network of {node}.", "Revise la alimentación y la red de {node}.")) }
             (on("node-start", node))
         },
+        R::RepairNode(node) => html! {
+            small { (say!(l, "First fix the cause on {node}.", "Antes corrija la causa en {node}.")) }
+            (on("node-start", node))
+        },
         R::EndStandby(node) => on("unstandby", node),
         R::EndMaintenance(node) => on("unmaintenance", node),
         R::SetProperty { name, value } => property(name, &value.to_string()),

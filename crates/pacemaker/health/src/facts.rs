@@ -84,11 +84,20 @@ pub struct Facts {
     failures: BTreeMap<String, Series>,
     /// Why the last start of a promotable resource has failed, by resource and node.
     failed_starts: BTreeMap<String, BTreeMap<String, String>>,
+    /// The last failed stop on each node since it joined. Fencing erases it from the CIB.
+    failed_stops: BTreeMap<String, FailedStop>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedStop {
+    pub resource: String,
+    pub reason: String,
 }
 
 impl Facts {
     pub fn note(&mut self, entry: &Entry) {
         self.fencings.note(entry);
+        self.note_stop(&entry.event);
         match &entry.event {
             Event::Lost { node, resources, .. } => {
                 self.departures.insert(node.clone(), Departure::Lost);
@@ -154,6 +163,32 @@ impl Facts {
             }
             _ => {}
         }
+    }
+
+    fn note_stop(&mut self, event: &Event) {
+        match event {
+            Event::Operation { resource, operation, node, failure: Some(reason), .. }
+                if operation == "stop" =>
+            {
+                let stop = FailedStop { resource: primitive_id(resource).into(), reason: reason.clone() };
+                self.failed_stops.insert(node.clone(), stop);
+            }
+            Event::Operation { resource, node, failure: None, .. }
+            | Event::Found { resource, node, .. }
+            | Event::Cleared { resource, node } => {
+                self.failed_stops
+                    .retain(|name, stop| name != node || stop.resource != primitive_id(resource));
+            }
+            Event::Joined { node } | Event::Left { node } => {
+                self.failed_stops.remove(node);
+            }
+            _ => {}
+        }
+    }
+
+    #[must_use]
+    pub fn failed_stop(&self, node: &str) -> Option<&FailedStop> {
+        self.failed_stops.get(node)
     }
 
     fn count_failure(&mut self, resource: &str, at_ms: i64) -> &mut Series {

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::Task;
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
-pub use facts::{Facts, Votes};
+pub use facts::{Facts, FailedStop, Votes};
 pub use fencings::{FencingSuccess, NodeFencing};
 pub use nodes::is_in_standby;
 pub use relations::Relations;

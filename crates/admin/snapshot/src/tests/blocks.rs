@@ -239,3 +239,25 @@ fn a_foreign_host_with_the_address_is_not_blamed_on_the_holder() {
     ];
     assert_eq!(blocks(&of_text(&cib, &Outside::default()))[0], expected);
 }
+
+#[test]
+fn a_node_that_was_fenced_for_a_failed_stop_keeps_the_reason_of_its_agent() {
+    let stop = json!({
+        "event": "operation", "resource": "a", "operation": "stop", "node": "n3", "took_ms": 1, "failure": "target is busy",
+    });
+    let decided = json!({
+        "event": "decided", "occasion": {"kind": "failure"},
+        "actions": [{"verb": "fence", "subject": "n3", "reason": "a failed there"}],
+    });
+    let fenced = json!({"event": "fenced", "node": "n3", "action": "reboot", "by": "n1"});
+
+    let [block] = &after(&[stop.clone(), decided.clone(), fenced.clone()])[..] else {
+        panic!("expected one block")
+    };
+    assert_eq!(block[1], "stop of a failed on n3: target is busy");
+    assert!(block[2].starts_with("n3 was fenced"), "{block:?}");
+    assert_eq!(block[3], "pcs cluster start n3   (after fixing the cause)");
+
+    let rejoined = json!({"event": "joined", "node": "n3"});
+    assert!(!after(&[stop, rejoined, decided, fenced]).concat().concat().contains("busy"));
+}
