@@ -37,9 +37,15 @@ impl Incident {
             all.extend(progress.map(explained));
         }
 
-        let mut seen = BTreeSet::new();
-        all.retain(|it| seen.insert(it.english.clone()));
-        all
+        // An explanation joins several statements, one of which may be all that a lesser problem has.
+        let mut distinct: Vec<Text> = Vec::new();
+        for cause in all {
+            let statement = format!("; {cause}; ");
+            if !distinct.iter().any(|earlier| format!("; {earlier}; ").contains(&statement)) {
+                distinct.push(cause);
+            }
+        }
+        distinct
     }
 
     /// The failed fencing for which it waits, unless one of its own problems states that.

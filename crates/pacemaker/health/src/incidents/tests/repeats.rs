@@ -75,3 +75,15 @@ fn the_table_tells_while_the_rate_limit_holds_a_message_back() {
     assert_eq!(dc.wait(3_600), [Info]);
     assert!(!is_limited(&dc));
 }
+
+#[test]
+fn an_alert_does_not_repeat_a_part_of_an_earlier_cause() {
+    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
+    for text in ["start failed: full; no score on n10", "start failed: full", "no score on n1"] {
+        incident
+            .problems
+            .push(Problem { explanation: Some(text.into()), ..Problem::new(Level::Down, Reason::NoPrimary) });
+    }
+    let causes = Vec::from_iter(incident.present_causes().into_iter().map(|it| it.english));
+    assert_eq!(causes, ["start failed: full; no score on n10", "no score on n1"]);
+}
