@@ -14,6 +14,8 @@ use crate::{Health, Level, Problem, Reason};
 /// A resource is flapping after this many failures, until it has had none for [`STABLE_MS`].
 const FLAPPING_FAILURES: usize = 3;
 const STABLE_MS: i64 = 300_000;
+/// After this many failed promotions in a row, a further attempt no longer counts as progress.
+const FUTILE_PROMOTIONS: usize = 2;
 /// Failures within this time count once: several instances or monitors have noticed one fault.
 const SIMULTANEOUS_MS: i64 = 1_000;
 /// How long the cluster may take to begin the monitor after a start, and to report its result.
@@ -86,6 +88,8 @@ pub struct Facts {
     failed_starts: BTreeMap<String, BTreeMap<String, String>>,
     /// The last failed stop on each node since it joined. Fencing erases it from the CIB.
     failed_stops: BTreeMap<String, FailedStop>,
+    /// The failed promotions of each resource since it last had a promoted instance.
+    failed_promotions: BTreeMap<String, usize>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,9 +148,15 @@ impl Facts {
                 let nodes = self.failed_starts.entry(primitive_id(resource).into()).or_default();
                 nodes.insert(node.clone(), reason.clone());
             }
-            Event::Operation { resource, operation, node, .. }
+            Event::Operation { resource, operation, node, failure, .. }
                 if operation == "start" || operation == "promote" =>
             {
+                if failure.is_some() {
+                    let count = self.failed_promotions.entry(primitive_id(resource).into()).or_default();
+                    *count = count.saturating_add(1);
+                } else if operation == "promote" {
+                    self.failed_promotions.remove(primitive_id(resource));
+                }
                 if let Some(nodes) = self.failed_starts.get_mut(primitive_id(resource)) {
                     nodes.remove(node);
                 }
@@ -221,6 +231,8 @@ impl Facts {
             !nodes.is_empty() && health.primitives.get(id).is_some_and(|it| it.is_promotable)
         });
 
+        self.failed_promotions.retain(|id, _| health.is_unsettled(id));
+
         // After a cleanup has ended the flapping, the count starts anew.
         self.failures.retain(|id, series| {
             let mut problems = health.problems.iter().chain(&health.accepted);
@@ -269,6 +281,10 @@ impl Facts {
     #[must_use]
     pub fn failed_start(&self, resource: &str, node: &str) -> Option<&String> {
         self.failed_starts.get(resource)?.get(node)
+    }
+
+    pub(crate) fn keeps_failing_promotion(&self, resource: &str) -> bool {
+        self.failed_promotions.get(resource).is_some_and(|count| *count >= FUTILE_PROMOTIONS)
     }
 
     pub(crate) fn of_host(&self, node: &str) -> &[Problem] {

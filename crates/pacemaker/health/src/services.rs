@@ -429,7 +429,10 @@ impl<'a, 't> Assessment<'a, 't> {
             .state
             .nodes()
             .any(|(node, own)| own.unclean && self.facts.failed_fencing(&node.name).is_some());
-        Some(if is_under_way && !is_held_up && !service.has_failed() {
+        // The cluster retries a failed promotion without end. A cleanup removes the failure, and so ends this fault.
+        let is_futile =
+            self.facts.keeps_failing_promotion(service.id) && self.failures.contains_key(service.id);
+        Some(if is_under_way && !is_held_up && !is_futile && !service.has_failed() {
             service.problem(Level::Down, Origin::Transition, reason)
         } else {
             self.fault(service, Level::Down, reason)

@@ -261,3 +261,24 @@ fn a_node_that_was_fenced_for_a_failed_stop_keeps_the_reason_of_its_agent() {
     let rejoined = json!({"event": "joined", "node": "n3"});
     assert!(!after(&[stop, rejoined, decided, fenced]).concat().concat().contains("busy"));
 }
+
+#[test]
+fn a_promotion_that_keeps_failing_needs_a_repair_also_between_its_attempts() {
+    let restarted = cluster(PROMOTABLE, &[&["db:read-only", "master-db=10"], &["db"]])
+        .replacen("operation='start'", "operation='promote'", 1)
+        .replace("operation='stop'", "operation='start'")
+        .replace("#start_0' value='INFINITY'", "#promote_0' value='2'");
+    let failure = json!({
+        "event": "operation", "resource": "db", "operation": "promote", "node": "n1", "took_ms": 1, "failure": "read-only",
+    });
+    let problem_after = |attempts: usize| {
+        let mut outside = Outside::default();
+        for _ in 0..attempts {
+            outside.published.facts.note(&Entry::new(0, serde_json::from_value(failure.clone()).unwrap()));
+        }
+        of_text(&restarted, &outside).health.problems.remove(0)
+    };
+
+    assert_eq!(problem_after(1).origin, health::Origin::Transition);
+    assert_eq!(problem_after(2).remedy.unwrap(), "pcs resource cleanup db   (after fixing the cause on n1)");
+}
