@@ -255,9 +255,10 @@ impl Remedy {
                 let nodes = Text::list(nodes);
                 text!("after fixing the cause on {nodes}", "tras corregir la causa en {nodes:#}")
             }
-            Self::RestoreNode(_) => {
-                text!("first check its power and its network", "antes revise su alimentación y su red")
-            }
+            Self::RestoreNode(_) => text!(
+                "first check its power and its network; not needed if it was only cut off or paused",
+                "antes revise su alimentación y su red; no hace falta si solo estaba aislado o en pausa"
+            ),
             Self::ListWatchdogs => text!(
                 "on that node; load the watchdog's driver if none is listed",
                 "en ese nodo; si no aparece ninguno, cargue el controlador del watchdog"

@@ -190,6 +190,7 @@ fn an_absent_node_is_one_block_that_says_whether_it_was_fenced() {
         panic!("expected one block")
     };
     assert!(block[1].contains("was not fenced") && block[2].contains("check its power"), "{block:?}");
+    assert!(block[2].contains("not needed if it was only cut off"), "{block:?}");
 }
 
 #[test]
