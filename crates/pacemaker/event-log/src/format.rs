@@ -225,6 +225,12 @@ impl Formatter {
                 for (resource, active) in resources {
                     self.places.insert(resource.clone(), active.nodes.clone());
                     self.promoted.insert(resource.clone(), active.promoted.clone());
+
+                    // It has run until now, although this log may lack its start in another partition.
+                    self.away_since_ms.remove(resource);
+                    if !active.promoted.is_empty() {
+                        self.unpromoted_since_ms.remove(resource);
+                    }
                 }
                 let follows_fencing = self.fence_targets.remove(node);
                 Effect { follows_fencing, ..self.lost(node, before(noticed_after_ms.unwrap_or(0))) }
@@ -483,6 +489,22 @@ mod tests {
                 "web was started on n2 in 15 s; not running for 15 s",
             ]
         );
+    }
+
+    #[test]
+    fn the_stop_of_a_second_copy_does_not_begin_the_next_downtime() {
+        let active = crate::active::Active { nodes: vec!["n2".into()], promoted: Vec::new() };
+        let resources = [("vip".to_string(), active)].into();
+        let mut formatter = Formatter::default();
+        formatter.track(&Entry::new(0, Event::Joined { node: "n2".into() }));
+        formatter.track(&Entry::new(100, operation("vip", "stop", "n1", 20)));
+        formatter.track(&Entry::new(
+            12_000,
+            Event::Lost { node: "n2".into(), noticed_after_ms: Some(2_800), resources },
+        ));
+
+        let effect = formatter.track(&Entry::new(12_030, operation("vip", "start", "n1", 20)));
+        assert_eq!(effect.away_ms, Some(2_830));
     }
 
     #[test]
