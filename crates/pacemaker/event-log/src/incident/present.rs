@@ -74,6 +74,17 @@ impl Incident {
         self.lasting_problems().filter_map(|it| it.remedy.as_deref()).collect()
     }
 
+    /// Why the services of its lasting problems have last failed to start. After a cleanup, another reason may need another repair.
+    pub(super) fn start_failures(&self) -> impl Iterator<Item = &str> {
+        self.lasting_problems().filter(|it| it.remedy.is_some()).filter_map(|problem| {
+            let resource = problem.resource.as_ref()?;
+            let node = problem.node.as_ref()?;
+            let is_meant =
+                |it: &&Failure| it.operation == "start" && it.resource == *resource && it.node == *node;
+            self.failures.iter().rfind(is_meant).map(|it| it.reason.as_str())
+        })
+    }
+
     /// `None` once it has ended.
     pub(super) fn next_step(&self) -> Option<String> {
         let remedy = self.lasting_problems().chain(&self.problems).find_map(|it| it.remedy.clone());

@@ -143,10 +143,12 @@ impl Row {
         self.deliveries.values().any(|delivery| delivery.sent.is_some())
     }
 
-    /// A short id for each remedy. It is empty while the cluster is working on all problems itself.
+    /// A short id for each remedy, and for each failed start that a remedy asks to repair.
+    /// It is empty while the cluster is working on all problems itself.
     #[must_use]
     pub fn advice(&self) -> BTreeSet<String> {
-        self.incident.remedies().into_iter().map(crate::short_id).collect()
+        let remedies = self.incident.remedies().into_iter();
+        remedies.chain(self.incident.start_failures()).map(crate::short_id).collect()
     }
 
     /// Equal for two copies that need no merging.

@@ -87,3 +87,19 @@ fn an_alert_does_not_repeat_a_part_of_an_earlier_cause() {
     let causes = Vec::from_iter(incident.present_causes().into_iter().map(|it| it.english));
     assert_eq!(causes, ["start failed: full; no score on n10", "no score on n1"]);
 }
+
+#[test]
+fn a_start_that_fails_for_another_reason_is_sent_again() {
+    let clone = format!("<clone id='c'>{}</clone>", primitive("a", ""));
+    let mut dc = Dc::new(Options::default());
+    for (reason, expected) in [("no space", &[Warning][..]), ("no space", &[]), ("no login", &[Warning])] {
+        dc.note(operation("a", "start", "n2", Some(reason)));
+        let mut health =
+            health(&cib(&clone, "", ["a:start:0", "a:start:1"]).replace("no space", reason), &dc.log);
+        health.problems[0].remedy = Some("repair".into());
+        dc.incidents.handle_health(dc.now, Some(health));
+
+        assert_eq!(dc.wait(20), expected, "{reason}");
+        assert!(dc.sent.last().unwrap().row.incident.brief(0).cause.english.contains(reason));
+    }
+}
