@@ -19,6 +19,19 @@ pub fn failing_everywhere(names: &Text) -> Text {
 
 impl Incident {
     pub(super) fn impact(&self, now_ms: i64) -> Text {
+        if self.is_open() || !self.is_silenced {
+            return self.observed_impact(now_ms);
+        }
+
+        let silenced = text!("silenced, not repaired", "silenciado, sin reparar");
+        if !self.has_impact() {
+            return silenced;
+        }
+        let observed = self.observed_impact(now_ms);
+        text!("{silenced}; {observed}", "{silenced:#}; {observed:#}")
+    }
+
+    fn observed_impact(&self, now_ms: i64) -> Text {
         if let Some(present) = self.present_impact() {
             return present;
         }

@@ -60,6 +60,9 @@ pub struct Incident {
     /// Another host has answered for one of its addresses, and may have drawn the clients.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_contested: bool,
+    /// One of its problems has been silenced, and not repaired.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_silenced: bool,
     /// The services that it concerns, or else a few others, by id.
     pub places: BTreeMap<String, Place>,
     /// Its failed operations, oldest first.
@@ -275,6 +278,7 @@ impl Incident {
             other_observers: BTreeSet::new(),
             is_split: false,
             was_contested: false,
+            is_silenced: false,
             places: BTreeMap::new(),
             failures: Vec::new(),
             fencing: Vec::new(),

@@ -565,6 +565,10 @@ impl Keeper {
         let own: Vec<_> = findings.iter().filter(|it| it.counts && claims.contains(&it.claim)).collect();
         let mut supported: BTreeSet<Claim> = own.iter().map(|it| it.claim.clone()).collect();
 
+        let is_accepted = |problem: &Problem| health.accepted.iter().any(|it| it.is_like(problem));
+        row.incident.is_silenced &= !health.accepted.is_empty();
+        row.incident.is_silenced |= row.incident.problems.iter().any(is_accepted);
+
         let mut hidden = std::mem::take(&mut row.incident.problems);
         hidden.retain(|it| is_hidden(it, health) && !supported.contains(&Claim::of(it)));
         supported.extend(hidden.iter().map(Claim::of));

@@ -125,3 +125,15 @@ fn a_split_names_every_service_that_has_run_twice() {
         "db was found promoted and fs, app, ip, mail were found active on n1 and n2 at the same time"
     );
 }
+
+#[test]
+fn the_message_after_a_silence_says_that_the_fault_remains() {
+    for (standby, expected) in [(FAILS, "silenced, not repaired"), (PASSES, "no downtime was observed")] {
+        let mut dc = Dc::new(Options::default());
+        assert_eq!(dc.run(&address([PASSES, FAILS]), 20), [Warning]);
+
+        let silenced = with_property(&address([PASSES, standby]), crate::keys::PROPERTY, "degraded:a");
+        assert_eq!(dc.run(&silenced, 20), [Info]);
+        assert_eq!(impact(&dc), expected);
+    }
+}
