@@ -83,6 +83,8 @@ pub struct Primitive {
     pub is_changing: bool,
     /// It is in maintenance, or its stop is part of a drain.
     pub is_excused: bool,
+    /// The CIB has a failed operation of it, which a cleanup would remove.
+    pub has_failure: bool,
     pub failover: Failover,
 }
 

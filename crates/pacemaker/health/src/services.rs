@@ -484,6 +484,7 @@ impl<'a, 't> Assessment<'a, 't> {
             is_fence_device: resource.is_fence_device,
             is_promotable,
             failover,
+            has_failure: self.failures.contains_key(service.id),
             is_changing: self.is_planned(service, service.serving_role()),
             is_excused: (service.is_unmonitored() && self.loss_in_maintenance(service).is_none())
                 || stops.any(|it| it.resource == service.id && is_in_standby(it.node)),

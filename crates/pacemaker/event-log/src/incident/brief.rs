@@ -224,7 +224,8 @@ impl Incident {
         }
 
         // A failed start bans its node until a cleanup, although the service has recovered elsewhere.
-        let Failure { resource, operation, node, .. } = self.failed_recovery()?;
+        let Failure { resource, operation, node, .. } =
+            self.failed_recovery().filter(|_| !self.is_cleaned_up)?;
         self.places.get(resource).filter(|it| !it.nodes.contains(node))?;
         Some(text!(
             "{operation} of {resource} failed on {node}",

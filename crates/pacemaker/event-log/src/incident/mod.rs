@@ -63,6 +63,9 @@ pub struct Incident {
     /// One of its problems has been silenced, and not repaired.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_silenced: bool,
+    /// The CIB no longer has its failures.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cleaned_up: bool,
     /// The services that it concerns, or else a few others, by id.
     pub places: BTreeMap<String, Place>,
     /// Its failed operations, oldest first.
@@ -279,6 +282,7 @@ impl Incident {
             is_split: false,
             was_contested: false,
             is_silenced: false,
+            is_cleaned_up: false,
             places: BTreeMap::new(),
             failures: Vec::new(),
             fencing: Vec::new(),

@@ -596,6 +596,11 @@ impl Keeper {
 
         if row.claims.is_empty() && !self.awaits_failback(row, health, claimed) {
             row.incident.end(State::Resolved, ended_ms.unwrap_or(now_ms));
+
+            let failures = &row.incident.failures;
+            let remains = |it: &Failure| health.primitives.get(&it.resource).is_some_and(|it| it.has_failure);
+            row.incident.is_cleaned_up = !failures.is_empty() && !failures.iter().any(remains);
+
             let is_absent = |node: &&String| {
                 health
                     .problems

@@ -239,3 +239,22 @@ fn the_downtime_of_a_power_cut_is_unknown() {
     let incident = Incident::new("i".into(), 0, Trigger::ClusterInterrupted { node: "n1".into() });
     assert_eq!(incident.brief(0).impact.english, "the downtime is unknown");
 }
+
+#[test]
+fn a_failed_start_is_left_to_repair_only_until_its_cleanup() {
+    let stop = "<lrm_rsc_op id='a_stop' operation_key='a_stop_0' operation='stop' interval='0' call-id='2' op-status='0' \
+        rc-code='0' transition-key='1:1:0:x'/></lrm_resource>";
+    let stopped = pair(["a:start:1", "a:start:0"]).replacen("</lrm_resource>", stop, 1);
+    let barred = with_attribute(&stopped, "fail-count-a#start_0", "INFINITY");
+    let barred = with_property(&barred, crate::keys::PROPERTY, "no-survivor:a");
+    for (end, is_left) in [(barred, true), (pair(["", "a:start:0"]), false)] {
+        let mut dc = Dc::new(Options::default());
+        dc.note(operation("a", "monitor", "n1", Some("dead")));
+        dc.note(operation("a", "start", "n1", Some("no space")));
+        dc.run(&down(), 10);
+
+        dc.note(operation("a", "start", "n2", None));
+        assert_eq!(dc.run(&end, 20), [Info]);
+        assert_eq!(dc.last_news().ends_with("start of a failed on n1"), is_left, "{}", dc.last_news());
+    }
+}
