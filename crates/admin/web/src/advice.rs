@@ -92,6 +92,10 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
             small { (say!(l, "Check the power and the network of {node}.", "Revise la alimentación y la red de {node}.")) }
             (on(&NODE_START, node))
         },
+        R::RepairNode(node) => html! {
+            small { (say!(l, "First fix the cause on {node}.", "Antes corrija la causa en {node}.")) }
+            (on(&NODE_START, node))
+        },
         R::EndStandby(node) => on(&UNSTANDBY, node),
         R::EndMaintenance(node) => on(&UNMAINTENANCE, node),
         R::SetProperty { name, value } => property(name, &value.to_string()),

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::Task;
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
-pub use facts::{Facts, Votes};
+pub use facts::{Facts, FailedStop, Votes};
 pub use fencings::{FencingSuccess, NodeFencing};
 pub use nodes::is_in_standby;
 pub use relations::Relations;
@@ -83,6 +83,8 @@ pub struct Primitive {
     pub is_changing: bool,
     /// It is in maintenance, or its stop is part of a drain.
     pub is_excused: bool,
+    /// The CIB has a failed operation of it, which a cleanup would remove.
+    pub has_failure: bool,
     pub failover: Failover,
 }
 
@@ -118,6 +120,8 @@ impl Health {
         health.name_pending_operations(&schedule.state);
 
         health.sort_problems();
+        // An absence explains the problems that follow it in the list.
+        health.accepted.sort_by_key(|it| !it.is_missing_node());
 
         // A service that a failure has left in doubt is an outage, and must not look like maintenance.
         let has_dc = schedule.state.config.dc.is_some();

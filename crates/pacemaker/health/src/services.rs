@@ -111,7 +111,8 @@ impl Service<'_> {
         }
 
         let mut nodes = self.promoted();
-        if nodes.len() <= self.promoted_max().max(1) {
+        let is_promoted = nodes.len() > self.promoted_max().max(1);
+        if !is_promoted {
             // A live migration is active on both nodes.
             let settled = self
                 .instances
@@ -122,7 +123,7 @@ impl Service<'_> {
 
         nodes.sort();
         let nodes = nodes.into_iter().map(|node| self.state.node_name(node).to_string()).collect();
-        Some(self.problem(Level::Down, Origin::Fault, Reason::RunsTwice { nodes }))
+        Some(self.problem(Level::Down, Origin::Fault, Reason::RunsTwice { nodes, is_promoted }))
     }
 
     /// A node on which it may have this role, without the cluster being able to tell or to stop it.
@@ -217,11 +218,14 @@ struct Assessment<'a, 't> {
 pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, health: &mut Health) {
     let state = &schedule.state;
     let assessment = Assessment::new(schedule, facts, trials);
+    let is_absence_silenced = crate::nodes::is_absence_silenced(state, facts, &health.silenced);
 
     for service in all(state) {
         let mut problems = assessment.problems(&service);
         health.primitives.insert(service.id.into(), assessment.describe(&service, &problems));
-        let accepted: Vec<_> = problems.extract_if(.., |it| service.accept(it, facts, health)).collect();
+        let is_implied = |it: &Problem| is_absence_silenced && crate::nodes::follows_from_absence(it);
+        let accepted: Vec<_> =
+            problems.extract_if(.., |it| service.accept(it, facts, health) || is_implied(it)).collect();
         health.accepted.extend(accepted);
 
         if assessment.checks.helpers.contains(service.id) {
@@ -425,7 +429,10 @@ impl<'a, 't> Assessment<'a, 't> {
             .state
             .nodes()
             .any(|(node, own)| own.unclean && self.facts.failed_fencing(&node.name).is_some());
-        Some(if is_under_way && !is_held_up && !service.has_failed() {
+        // The cluster retries a failed promotion without end. A cleanup removes the failure, and so ends this fault.
+        let is_futile =
+            self.facts.keeps_failing_promotion(service.id) && self.failures.contains_key(service.id);
+        Some(if is_under_way && !is_held_up && !is_futile && !service.has_failed() {
             service.problem(Level::Down, Origin::Transition, reason)
         } else {
             self.fault(service, Level::Down, reason)
@@ -477,6 +484,7 @@ impl<'a, 't> Assessment<'a, 't> {
             is_fence_device: resource.is_fence_device,
             is_promotable,
             failover,
+            has_failure: self.failures.contains_key(service.id),
             is_changing: self.is_planned(service, service.serving_role()),
             is_excused: (service.is_unmonitored() && self.loss_in_maintenance(service).is_none())
                 || stops.any(|it| it.resource == service.id && is_in_standby(it.node)),

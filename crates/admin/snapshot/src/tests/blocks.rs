@@ -190,6 +190,7 @@ fn an_absent_node_is_one_block_that_says_whether_it_was_fenced() {
         panic!("expected one block")
     };
     assert!(block[1].contains("was not fenced") && block[2].contains("check its power"), "{block:?}");
+    assert!(block[2].contains("not needed if it was only cut off"), "{block:?}");
 }
 
 #[test]
@@ -202,4 +203,83 @@ fn only_a_cluster_of_addresses_needs_no_step_for_its_missing_fencing() {
     };
     assert!(!has_step(address));
     assert!(has_step(&(primitives(&["a"]) + address)));
+}
+
+#[test]
+fn the_silence_of_an_absent_node_covers_the_lost_redundancy_but_no_other_fault() {
+    let silenced = |nodes: &[&[&str]]| {
+        let key = "<nvpair id='k' name='relevo-silenced-warnings' value='node:n2'/></cluster_property_set>";
+        let cib = cluster(&primitives(&["a"]), nodes).replace("</cluster_property_set>", key);
+        of_text(&cib, &Outside::default())
+    };
+
+    let alone = silenced(&[&["a"], &["offline"]]);
+    assert_eq!(alone.health.level, health::Level::Ok);
+    assert_eq!(alone.health.services["a"], health::Level::Ok);
+    assert!(blocks(&alone).is_empty(), "{:?}", blocks(&alone));
+    assert_eq!(Vec::from_iter(alone.silenced_problems().map(|it| it.subject.as_str())), ["n2"]);
+
+    assert_eq!(silenced(&[&["a"], &["offline"], &["a:full"]]).health.level, health::Level::Degraded);
+    assert_eq!(silenced(&[&["a:full"], &["offline"]]).health.level, health::Level::Down);
+    assert_eq!(silenced(&[&["a"], &["offline"], &["offline"]]).health.services["a"], health::Level::Degraded);
+}
+
+#[test]
+fn a_foreign_host_with_the_address_is_not_blamed_on_the_holder() {
+    let resources = "<primitive id='a' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='i'>\
+        <nvpair id='v' name='ip' value='192.0.2.1'/></instance_attributes></primitive>\
+        <primitive id='a-check' class='ocf' provider='relevo' type='healthcheck'/>";
+    let holder = ["a", "a-check=1000", "a-check-conflict=1", "a-check-warning=another host answers"];
+    let cib = cluster(resources, &[&holder, &["a-check=1000"]])
+        .replace(AGENT, "class='ocf' provider='heartbeat' type='IPaddr2'");
+
+    let expected = [
+        "the address of a is in use twice",
+        "another host answers",
+        "remove 192.0.2.1 from the other host that answers for it",
+    ];
+    assert_eq!(blocks(&of_text(&cib, &Outside::default()))[0], expected);
+}
+
+#[test]
+fn a_node_that_was_fenced_for_a_failed_stop_keeps_the_reason_of_its_agent() {
+    let stop = json!({
+        "event": "operation", "resource": "a", "operation": "stop", "node": "n3", "took_ms": 1, "failure": "target is busy",
+    });
+    let decided = json!({
+        "event": "decided", "occasion": {"kind": "failure"},
+        "actions": [{"verb": "fence", "subject": "n3", "reason": "a failed there"}],
+    });
+    let fenced = json!({"event": "fenced", "node": "n3", "action": "reboot", "by": "n1"});
+
+    let [block] = &after(&[stop.clone(), decided.clone(), fenced.clone()])[..] else {
+        panic!("expected one block")
+    };
+    assert_eq!(block[1], "stop of a failed on n3: target is busy");
+    assert!(block[2].starts_with("n3 was fenced"), "{block:?}");
+    assert_eq!(block[3], "pcs cluster start n3   (after fixing the cause)");
+
+    let rejoined = json!({"event": "joined", "node": "n3"});
+    assert!(!after(&[stop, rejoined, decided, fenced]).concat().concat().contains("busy"));
+}
+
+#[test]
+fn a_promotion_that_keeps_failing_needs_a_repair_also_between_its_attempts() {
+    let restarted = cluster(PROMOTABLE, &[&["db:read-only", "master-db=10"], &["db"]])
+        .replacen("operation='start'", "operation='promote'", 1)
+        .replace("operation='stop'", "operation='start'")
+        .replace("#start_0' value='INFINITY'", "#promote_0' value='2'");
+    let failure = json!({
+        "event": "operation", "resource": "db", "operation": "promote", "node": "n1", "took_ms": 1, "failure": "read-only",
+    });
+    let problem_after = |attempts: usize| {
+        let mut outside = Outside::default();
+        for _ in 0..attempts {
+            outside.published.facts.note(&Entry::new(0, serde_json::from_value(failure.clone()).unwrap()));
+        }
+        of_text(&restarted, &outside).health.problems.remove(0)
+    };
+
+    assert_eq!(problem_after(1).origin, health::Origin::Transition);
+    assert_eq!(problem_after(2).remedy.unwrap(), "pcs resource cleanup db   (after fixing the cause on n1)");
 }

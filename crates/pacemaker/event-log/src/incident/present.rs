@@ -37,9 +37,15 @@ impl Incident {
             all.extend(progress.map(explained));
         }
 
-        let mut seen = BTreeSet::new();
-        all.retain(|it| seen.insert(it.english.clone()));
-        all
+        // An explanation joins several statements, one of which may be all that a lesser problem has.
+        let mut distinct: Vec<Text> = Vec::new();
+        for cause in all {
+            let statement = format!("; {cause}; ");
+            if !distinct.iter().any(|earlier| format!("; {earlier}; ").contains(&statement)) {
+                distinct.push(cause);
+            }
+        }
+        distinct
     }
 
     /// The failed fencing for which it waits, unless one of its own problems states that.
@@ -66,6 +72,17 @@ impl Incident {
     #[must_use]
     pub fn remedies(&self) -> BTreeSet<&str> {
         self.lasting_problems().filter_map(|it| it.remedy.as_deref()).collect()
+    }
+
+    /// Why the services of its lasting problems have last failed to start. After a cleanup, another reason may need another repair.
+    pub(super) fn start_failures(&self) -> impl Iterator<Item = &str> {
+        self.lasting_problems().filter(|it| it.remedy.is_some()).filter_map(|problem| {
+            let resource = problem.resource.as_ref()?;
+            let node = problem.node.as_ref()?;
+            let is_meant =
+                |it: &&Failure| it.operation == "start" && it.resource == *resource && it.node == *node;
+            self.failures.iter().rfind(is_meant).map(|it| it.reason.as_str())
+        })
     }
 
     /// `None` once it has ended.

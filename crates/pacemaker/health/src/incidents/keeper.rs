@@ -327,7 +327,7 @@ impl Keeper {
         let helpers = &step.health.helpers;
         let is_helper = |it: &Problem| it.resource.as_ref().is_some_and(|id| helpers.contains(id));
         for problem in decision.problems.iter().filter(|it| !is_helper(it)) {
-            let Reason::RunsTwice { nodes } = &problem.reason else { continue };
+            let Reason::RunsTwice { nodes, .. } = &problem.reason else { continue };
             let claim = Claim::of(problem);
             let is_meant = |row: &Row| {
                 row.claims.contains(&claim) || nodes.iter().any(|it| row.has(&Subject::Node(it.clone())))
@@ -565,6 +565,10 @@ impl Keeper {
         let own: Vec<_> = findings.iter().filter(|it| it.counts && claims.contains(&it.claim)).collect();
         let mut supported: BTreeSet<Claim> = own.iter().map(|it| it.claim.clone()).collect();
 
+        let is_accepted = |problem: &Problem| health.accepted.iter().any(|it| it.is_like(problem));
+        row.incident.is_silenced &= !health.accepted.is_empty();
+        row.incident.is_silenced |= row.incident.problems.iter().any(is_accepted);
+
         let mut hidden = std::mem::take(&mut row.incident.problems);
         hidden.retain(|it| is_hidden(it, health) && !supported.contains(&Claim::of(it)));
         supported.extend(hidden.iter().map(Claim::of));
@@ -592,6 +596,11 @@ impl Keeper {
 
         if row.claims.is_empty() && !self.awaits_failback(row, health, claimed) {
             row.incident.end(State::Resolved, ended_ms.unwrap_or(now_ms));
+
+            let failures = &row.incident.failures;
+            let remains = |it: &Failure| health.primitives.get(&it.resource).is_some_and(|it| it.has_failure);
+            row.incident.is_cleaned_up = !failures.is_empty() && !failures.iter().any(remains);
+
             let is_absent = |node: &&String| {
                 health
                     .problems

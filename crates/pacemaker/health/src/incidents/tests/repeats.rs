@@ -75,3 +75,31 @@ fn the_table_tells_while_the_rate_limit_holds_a_message_back() {
     assert_eq!(dc.wait(3_600), [Info]);
     assert!(!is_limited(&dc));
 }
+
+#[test]
+fn an_alert_does_not_repeat_a_part_of_an_earlier_cause() {
+    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
+    for text in ["start failed: full; no score on n10", "start failed: full", "no score on n1"] {
+        incident
+            .problems
+            .push(Problem { explanation: Some(text.into()), ..Problem::new(Level::Down, Reason::NoPrimary) });
+    }
+    let causes = Vec::from_iter(incident.present_causes().into_iter().map(|it| it.english));
+    assert_eq!(causes, ["start failed: full; no score on n10", "no score on n1"]);
+}
+
+#[test]
+fn a_start_that_fails_for_another_reason_is_sent_again() {
+    let clone = format!("<clone id='c'>{}</clone>", primitive("a", ""));
+    let mut dc = Dc::new(Options::default());
+    for (reason, expected) in [("no space", &[Warning][..]), ("no space", &[]), ("no login", &[Warning])] {
+        dc.note(operation("a", "start", "n2", Some(reason)));
+        let mut health =
+            health(&cib(&clone, "", ["a:start:0", "a:start:1"]).replace("no space", reason), &dc.log);
+        health.problems[0].remedy = Some("repair".into());
+        dc.incidents.handle_health(dc.now, Some(health));
+
+        assert_eq!(dc.wait(20), expected, "{reason}");
+        assert!(dc.sent.last().unwrap().row.incident.brief(0).cause.english.contains(reason));
+    }
+}
