@@ -13,6 +13,7 @@ Getting started (docs/getting-started.md, installed in /usr/share/doc/relevo):
   1. Try it on this machine:  relevo lab tour
   2. Install it on two hosts: docs/how-to/install.md
   3. Create a cluster:        relevo vip add ADDRESS --nodes A,B --check URL
+                              (or --service UNIT, to follow a systemd service)
   4. Test the failover:       switch one host off, and run relevo status
   5. Be notified:             relevo notify add chat URL
 ";
