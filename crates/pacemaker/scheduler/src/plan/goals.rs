@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::needs::{Need, has_unmanaged_connection};
+use super::needs::{Need, Scope, has_unmanaged_connection};
 use super::obstacles::{add_collective, add_need};
 use super::{Cause, Obstacle, Phase, Solution, Step};
 use crate::config::QuorumPolicy;
@@ -54,10 +54,28 @@ pub(super) fn shortfalls(
                 && need.prerequisite.phase.raises_role()
                 && (need.bond == Bond::Lasting || state.is_controlled(need.dependent.resource))
             {
-                add_need(rules, need);
+                let scope = if holds_partner(state, need) { Scope::Any } else { need.scope };
+                add_need(rules, &Need { scope, ..*need });
             }
         }
     })
+}
+
+/// Whether an unmanaged instance keeps its interleaved partner running, even if that should leave the node. As with Pacemaker,
+/// its dependents then stop only if no instance of the partner's clone can run.
+fn holds_partner(state: &ClusterState, need: &Need<'_>) -> bool {
+    let Scope::SameNode(Some(partner)) = need.scope else { return false };
+    let holder = need.dependent.resource;
+    let nodes = &state.resource_state(holder).active_on;
+    let is_held = |part| {
+        state.is_controlled(part)
+            && state.resource_state(part).active_on.iter().any(|node| nodes.contains(node))
+    };
+
+    need.bond == Bond::Lasting
+        && [need.prerequisite.phase, need.dependent.phase] == [Phase::Start; 2]
+        && !state.is_controlled(holder)
+        && state.config.primitives(partner).all(is_held)
 }
 
 /// The needed starts and promotions that are subject to an asymmetrical ordering, if one of them lacks its prerequisite but

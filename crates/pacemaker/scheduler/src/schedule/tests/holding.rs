@@ -301,3 +301,21 @@ fn an_unmanaged_resource_holds_a_whole_chain_of_stops() {
         assert_eq!(calls(&example.schedule()).contains(&"stop dlm n2".into()), restarts, "{meta}");
     }
 }
+
+/// Pacemaker decides in the same way.
+#[test]
+fn a_dependent_stays_on_an_unmanaged_instance_whose_partner_cannot_leave() {
+    let example = |results| {
+        let mut example = Example::default().cloned("dlm", "interleave=true");
+        example = example.cloned("gfs", "interleave=true maintenance=true");
+        for node in [1, 2] {
+            example = example.started("dlm", node, 0).started("gfs", node, 0);
+        }
+        example = example.primitive("vm", "").recorded("vm", 1, results).prefer("vm", "n1");
+        example = example.order("dlm-clone", "gfs-clone").colocate("gfs-clone", "dlm-clone");
+        example.order("gfs-clone", "vm").colocate("vm", "gfs-clone").ban("dlm-clone", "n1")
+    };
+    assert_eq!(calls(&example("start=0@1").schedule()), [""; 0]);
+    assert_eq!(calls(&example("start=0@1 monitor=1@2").schedule()), ["start vm n1", "stop vm n1"]);
+    assert_eq!(calls(&example("start=0@1").ban("dlm-clone", "n2").schedule()), ["stop vm n1"]);
+}
