@@ -123,7 +123,8 @@ pub(super) fn solve(
                 || causes.has(first)
                 || state.resource_state(first.resource).blocked.is_some()
                 || awaits_stuck_step(state, outline, need);
-            if causes.has(need.dependent) && is_awaited && !is_unconditional(state, outline, need.dependent) {
+            let is_due = causes.has(need.dependent) || passes_on_start(state, need);
+            if is_due && is_awaited && !is_unconditional(state, outline, need.dependent) {
                 add_need(rules, need);
             }
             if need.bond == Bond::Lasting {
@@ -131,6 +132,19 @@ pub(super) fn solve(
             }
         }
     })
+}
+
+/// Whether an unmanaged member of a group makes the later members wait for the start of an earlier one that is stopped.
+fn passes_on_start(state: &ClusterState, need: &Need<'_>) -> bool {
+    let Need { dependent, prerequisite: first, .. } = *need;
+    let group = state.config.group_of(dependent.resource);
+
+    [first.phase, dependent.phase] == [Phase::Start; 2]
+        && need.bond == Bond::Lasting
+        && group.is_some()
+        && group == state.resource(first.resource).parent
+        && !state.is_controlled(dependent.resource)
+        && (state.role(first.resource) == Role::Stopped || !state.is_controlled(first.resource))
 }
 
 /// Whether a stop or demotion waits for nothing, because a fencing stands for it or its role is forfeited.

@@ -319,3 +319,18 @@ fn a_dependent_stays_on_an_unmanaged_instance_whose_partner_cannot_leave() {
     assert_eq!(calls(&example("start=0@1 monitor=1@2").schedule()), ["start vm n1", "stop vm n1"]);
     assert_eq!(calls(&example("start=0@1").ban("dlm-clone", "n2").schedule()), ["stop vm n1"]);
 }
+
+/// Pacemaker decides in the same way.
+#[test]
+fn no_member_starts_after_an_unmanaged_one_while_an_earlier_one_cannot_start() {
+    for unmanaged in [&["fs"][..], &["fs", "nfs"]] {
+        for (results, expected) in [("monitor=7@1", &[][..]), ("start=0@1", &["start ip n1"])] {
+            let mut example = Example::default().primitive("vg", "").recorded("vg", 1, results);
+            for id in unmanaged {
+                example = example.running(id, "is-managed=false");
+            }
+            let schedule = example.primitive("ip", "").grouped("stack").schedule();
+            assert_eq!(calls(&schedule), expected, "{unmanaged:?} {results}");
+        }
+    }
+}
