@@ -149,6 +149,8 @@ impl Placement {
 struct Board<'a> {
     state: &'a ClusterState,
     constraints: &'a Constraints,
+    /// The promoted primitives that cannot be demoted.
+    held: &'a [ResourceIdx],
     relations: &'a Relations,
     placement: Placement,
     /// The scores of each resource before any decision.
@@ -166,21 +168,32 @@ struct Board<'a> {
     truncated_walk: OnceCell<ResourceIdx>,
 }
 
-pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
-    place_with(state, constraints, requirements::all_colocations(state, constraints))
+/// The primitives in `held` stay promoted, whatever their scores.
+pub fn place(state: &ClusterState, constraints: &Constraints, held: &[ResourceIdx]) -> Placement {
+    place_with(state, constraints, held, requirements::all_colocations(state, constraints))
 }
 
-fn place_with(state: &ClusterState, constraints: &Constraints, colocations: Colocations) -> Placement {
+fn place_with(
+    state: &ClusterState,
+    constraints: &Constraints,
+    held: &[ResourceIdx],
+    colocations: Colocations,
+) -> Placement {
     let placement = Placement::undecided(state, constraints, colocations);
     let relations = Relations::new(state, constraints, &placement);
-    let mut board = Board::new(state, constraints, &relations, placement);
+    let mut board = Board::new(state, constraints, held, &relations, placement);
     let agenda = Agenda::new(&board);
 
     // The other colocations of a loop keep its members together. The closing one would stop all of them for the loss of one.
     if !agenda.closing.is_empty() {
         let kept =
             board.placement.colocations.enumerate().filter(|(index, _)| !agenda.closing.contains(index));
-        return place_with(state, constraints, kept.map(|(_, colocation)| colocation.clone()).collect());
+        return place_with(
+            state,
+            constraints,
+            held,
+            kept.map(|(_, colocation)| colocation.clone()).collect(),
+        );
     }
 
     board.turns = agenda.turns;
@@ -211,6 +224,7 @@ impl<'a> Board<'a> {
     fn new(
         state: &'a ClusterState,
         constraints: &'a Constraints,
+        held: &'a [ResourceIdx],
         relations: &'a Relations,
         placement: Placement,
     ) -> Board<'a> {
@@ -225,6 +239,7 @@ impl<'a> Board<'a> {
         Board {
             state,
             constraints,
+            held,
             relations,
             own_scores: placement.tables.iter().map(|table| table.scores().clone()).collect(),
             placement,

@@ -99,7 +99,11 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
     add_preferences(board, collective, &mut candidates);
 
     // A promoted instance that the cluster cannot demote uses up a promotion, whatever its score.
-    let is_stuck = |instance| state.is_stuck_in(instance, Role::Promoted);
+    let held = board.held;
+    let is_stuck = |instance| {
+        state.is_stuck_in(instance, Role::Promoted)
+            || state.config.primitives(instance).any(|part| held.contains(&part))
+    };
     let mut count = clone.children.iter().filter(|instance| is_stuck(**instance)).count();
     let mut per_node = NodeMap::<u32>::default();
     candidates.sort_by_cached_key(|candidate| {

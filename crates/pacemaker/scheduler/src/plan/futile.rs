@@ -1,15 +1,60 @@
 //! Finds the stops that only serve a switchover which cannot happen.
 //!
 //! If a healthy primary cannot be demoted, no other instance is promoted. Its dependents would stop, and start nowhere.
+//! Those that have failed or are stopped need a plan in which the primary keeps its role.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::Score;
 
 use super::needs::Need;
-use super::{Cause, Obstacle, Outline, Phase, Solution, Step};
+use super::{Cause, Obstacle, Outline, Phase, Plan, Solution, Step};
 use crate::placement::{Placement, ScoreReason};
-use crate::{ClusterState, ResourceIdx};
+use crate::{ClusterState, ResourceIdx, Role};
+
+impl Plan {
+    /// The healthy primaries that should be demoted, but cannot be.
+    pub(crate) fn held_primaries(&self, state: &ClusterState) -> Vec<ResourceIdx> {
+        held_demotions(state, &self.causes, &self.obstacles).iter().map(|step| step.resource).collect()
+    }
+
+    /// Whether this plan runs a primitive that the other leaves down for an obstructed start, and disturbs nothing else.
+    pub(crate) fn only_restores(&self, state: &ClusterState, other: &Plan) -> bool {
+        let mut restores = false;
+        for (primitive, _) in
+            state.config.resources.enumerate().filter(|(_, resource)| resource.is_primitive())
+        {
+            let steps = Phase::ALL.map(|phase| phase.of(primitive));
+            let [_, stop, start, _] = steps;
+            let is_down = other.performs(stop) || state.role(primitive) == Role::Stopped;
+            if is_down && other.is_held_up(start) {
+                restores |= self.destination(primitive).is_some();
+                continue;
+            }
+
+            let has_same_steps = steps.iter().all(|step| self.performs(*step) == other.performs(*step));
+            let has_same_node =
+                !self.performs(start) || self.destination(primitive) == other.destination(primitive);
+            if !has_same_steps || !has_same_node {
+                return false;
+            }
+        }
+        restores
+    }
+}
+
+fn held_demotions(
+    state: &ClusterState,
+    causes: &Solution<Cause>,
+    obstacles: &Solution<Obstacle>,
+) -> Vec<Step> {
+    let is_held = |demotion: &Step| {
+        causes.get(*demotion) == Some(Cause::Placement)
+            && matches!(obstacles.get(*demotion), Some(Obstacle::Awaits(_)))
+            && !causes.has(Phase::Stop.of(demotion.resource))
+    };
+    state.config.resources.indices().map(|resource| Phase::Demote.of(resource)).filter(is_held).collect()
+}
 
 /// Each such stop, with the step that it would make way for.
 pub(super) fn stops(
@@ -20,13 +65,7 @@ pub(super) fn stops(
     causes: &Solution<Cause>,
     obstacles: &Solution<Obstacle>,
 ) -> Vec<(Step, Obstacle)> {
-    let is_held_switchover = |demotion: &Step| {
-        causes.get(*demotion) == Some(Cause::Placement)
-            && matches!(obstacles.get(*demotion), Some(Obstacle::Awaits(_)))
-            && !causes.has(Phase::Stop.of(demotion.resource))
-    };
-    let demotions = state.config.resources.indices().map(|resource| Phase::Demote.of(resource));
-    let demotions: Vec<_> = demotions.filter(is_held_switchover).collect();
+    let demotions = held_demotions(state, causes, obstacles);
     if demotions.is_empty() {
         return Vec::new();
     }

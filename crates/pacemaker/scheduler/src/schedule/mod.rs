@@ -45,13 +45,28 @@ pub fn schedule(cib: impl Into<Arc<Document>>, settings: &Settings) -> Result<Sc
     Ok(Schedule::of(ClusterState::read(cib, settings)))
 }
 
+/// Places and plans. If a switchover cannot happen, a dependent that would stay down for it runs beside the present primary.
+fn decide(state: &ClusterState, constraints: &Constraints) -> (Placement, Plan) {
+    let placement = placement::place(state, constraints, &[]);
+    let plan = plan::plan(state, constraints, &placement);
+
+    let held = plan.held_primaries(state);
+    if !held.is_empty() {
+        let in_place = placement::place(state, constraints, &held);
+        let fallback = plan::plan(state, constraints, &in_place);
+        if fallback.only_restores(state, &plan) {
+            return (in_place, fallback);
+        }
+    }
+    (placement, plan)
+}
+
 impl Schedule {
     /// Runs the stages that follow the observed state.
     pub fn of(mut state: ClusterState) -> Schedule {
         let constraints = constraints::read(&state);
         placement::apply_losses(&mut state, &constraints);
-        let placement = placement::place(&state, &constraints);
-        let plan = plan::plan(&state, &constraints, &placement);
+        let (placement, plan) = decide(&state, &constraints);
         let graph = graph::build(&state, &placement, &plan);
         Schedule { state, constraints, placement, plan, graph }
     }

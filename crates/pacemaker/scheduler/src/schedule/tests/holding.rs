@@ -334,3 +334,19 @@ fn no_member_starts_after_an_unmanaged_one_while_an_earlier_one_cannot_start() {
         }
     }
 }
+
+/// Pacemaker promotes a second instance, and starts the address there.
+#[test]
+fn a_dependent_recovers_beside_a_primary_that_cannot_be_demoted() {
+    let example = |results| {
+        let settings = "first-action='stop' then-action='demote' symmetrical='false'";
+        let example = Example::default().primitive("ip", "").recorded("ip", 1, results);
+        let example = example.with_promotable("db", [10, 1000]).running("app", "maintenance=true");
+        let example = example.colocate_with("ip", "db-clone", WITH_PROMOTED);
+        example.order_with("db-clone", "ip", AFTER_PROMOTION).order_with("app", "db-clone", settings)
+    };
+    let failed = "start=0@1 monitor=1@2";
+    assert_eq!(calls(&example(failed).schedule()), ["start ip n1", "stop ip n1"]);
+    assert_eq!(calls(&example("stop=0@1").schedule()), ["start ip n1"]);
+    assert_eq!(calls(&example(failed).ban("ip", "n1").schedule()), ["stop ip n1"]);
+}
