@@ -123,9 +123,11 @@ pub(super) fn solve(
                 || causes.has(first)
                 || state.resource_state(first.resource).blocked.is_some()
                 || awaits_stuck_step(state, outline, need);
-            let is_due = causes.has(need.dependent) || passes_on_start(state, need);
-            if is_due && is_awaited && !is_unconditional(state, outline, need.dependent) {
+            if causes.has(need.dependent) && is_awaited && !is_unconditional(state, outline, need.dependent) {
                 add_need(rules, need);
+            }
+            if let Some(start) = start_below_unmanaged(state, need).filter(|_| causes.has(need.dependent)) {
+                rules.all(&[start], need.dependent, Obstacle::Awaits(start));
             }
             if need.bond == Bond::Lasting {
                 add_reverse(state, outline, causes, rules, need);
@@ -134,17 +136,19 @@ pub(super) fn solve(
     })
 }
 
-/// Whether an unmanaged member of a group makes the later members wait for the start of an earlier one that is stopped.
-fn passes_on_start(state: &ClusterState, need: &Need<'_>) -> bool {
-    let Need { dependent, prerequisite: first, .. } = *need;
-    let group = state.config.group_of(dependent.resource);
+/// The start of a stopped member from which only unmanaged members separate the dependent in its ordered group. Those need no
+/// start of their own, so they would not pass on its obstacle.
+fn start_below_unmanaged(state: &ClusterState, need: &Need<'_>) -> Option<Step> {
+    let Need { dependent, prerequisite: first, bond, .. } = *need;
+    let is_link = [first.phase, dependent.phase] == [Phase::Start; 2] && bond == Bond::Lasting;
+    if !is_link || state.is_controlled(first.resource) {
+        return None;
+    }
 
-    [first.phase, dependent.phase] == [Phase::Start; 2]
-        && need.bond == Bond::Lasting
-        && group.is_some()
-        && group == state.resource(first.resource).parent
-        && !state.is_controlled(dependent.resource)
-        && (state.role(first.resource) == Role::Stopped || !state.is_controlled(first.resource))
+    let group = state.resource(state.config.group_of(dependent.resource)?);
+    let earlier = group.children.iter().rev().skip_while(|member| **member != first.resource);
+    let member = earlier.copied().find(|member| state.is_controlled(*member))?;
+    (group.as_group()?.ordered && state.role(member) == Role::Stopped).then_some(Phase::Start.of(member))
 }
 
 /// Whether a stop or demotion waits for nothing, because a fencing stands for it or its role is forfeited.

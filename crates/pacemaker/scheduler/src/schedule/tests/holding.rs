@@ -333,6 +333,9 @@ fn no_member_starts_after_an_unmanaged_one_while_an_earlier_one_cannot_start() {
             assert_eq!(calls(&schedule), expected, "{unmanaged:?} {results}");
         }
     }
+
+    let example = Example::default().primitive("vg", "").running("fs", "is-managed=false").grouped("stack");
+    assert_eq!(calls(&example.primitive("job", "").colocate("job", "fs").schedule()), ["start job n1"]);
 }
 
 /// Pacemaker promotes a second instance, and starts the address there.
