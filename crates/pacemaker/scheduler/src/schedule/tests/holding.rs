@@ -301,3 +301,55 @@ fn an_unmanaged_resource_holds_a_whole_chain_of_stops() {
         assert_eq!(calls(&example.schedule()).contains(&"stop dlm n2".into()), restarts, "{meta}");
     }
 }
+
+/// Pacemaker decides in the same way.
+#[test]
+fn a_dependent_stays_on_an_unmanaged_instance_whose_partner_cannot_leave() {
+    let example = |results| {
+        let mut example = Example::default().cloned("dlm", "interleave=true");
+        example = example.cloned("gfs", "interleave=true maintenance=true");
+        for node in [1, 2] {
+            example = example.started("dlm", node, 0).started("gfs", node, 0);
+        }
+        example = example.primitive("vm", "").recorded("vm", 1, results).prefer("vm", "n1");
+        example = example.order("dlm-clone", "gfs-clone").colocate("gfs-clone", "dlm-clone");
+        example.order("gfs-clone", "vm").colocate("vm", "gfs-clone").ban("dlm-clone", "n1")
+    };
+    assert_eq!(calls(&example("start=0@1").schedule()), [""; 0]);
+    assert_eq!(calls(&example("start=0@1 monitor=1@2").schedule()), ["start vm n1", "stop vm n1"]);
+    assert_eq!(calls(&example("start=0@1").ban("dlm-clone", "n2").schedule()), ["stop vm n1"]);
+}
+
+/// Pacemaker decides in the same way.
+#[test]
+fn no_member_starts_after_an_unmanaged_one_while_an_earlier_one_cannot_start() {
+    for unmanaged in [&["fs"][..], &["fs", "nfs"]] {
+        for (results, expected) in [("monitor=7@1", &[][..]), ("start=0@1", &["start ip n1"])] {
+            let mut example = Example::default().primitive("vg", "").recorded("vg", 1, results);
+            for id in unmanaged {
+                example = example.running(id, "is-managed=false");
+            }
+            let schedule = example.primitive("ip", "").grouped("stack").schedule();
+            assert_eq!(calls(&schedule), expected, "{unmanaged:?} {results}");
+        }
+    }
+
+    let example = Example::default().primitive("vg", "").running("fs", "is-managed=false").grouped("stack");
+    assert_eq!(calls(&example.primitive("job", "").colocate("job", "fs").schedule()), ["start job n1"]);
+}
+
+/// Pacemaker promotes a second instance, and starts the address there.
+#[test]
+fn a_dependent_recovers_beside_a_primary_that_cannot_be_demoted() {
+    let example = |results| {
+        let settings = "first-action='stop' then-action='demote' symmetrical='false'";
+        let example = Example::default().primitive("ip", "").recorded("ip", 1, results);
+        let example = example.with_promotable("db", [10, 1000]).running("app", "maintenance=true");
+        let example = example.colocate_with("ip", "db-clone", WITH_PROMOTED);
+        example.order_with("db-clone", "ip", AFTER_PROMOTION).order_with("app", "db-clone", settings)
+    };
+    let failed = "start=0@1 monitor=1@2";
+    assert_eq!(calls(&example(failed).schedule()), ["start ip n1", "stop ip n1"]);
+    assert_eq!(calls(&example("stop=0@1").schedule()), ["start ip n1"]);
+    assert_eq!(calls(&example(failed).ban("ip", "n1").schedule()), ["stop ip n1"]);
+}
