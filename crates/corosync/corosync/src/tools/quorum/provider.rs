@@ -46,7 +46,7 @@ impl Provider {
 /// The one connection that a change of votes uses. `action` names the change in the error for any other provider.
 pub(super) fn require_votequorum(action: &'static str) -> Result<VoteQuorum, QuorumError> {
     match Provider::query(&mut open_cmap()?, &open_quorum()?)? {
-        Provider::Votequorum(votequorum) => Ok(votequorum),
+        Provider::Votequorum(votequorum) => Ok(*votequorum),
         Provider::None | Provider::Other(_) => Err(QuorumError::NeedsVotequorum(action)),
     }
 }
