@@ -212,6 +212,7 @@ pub fn move_to(env: &mut Env<'_>, name: &str, node: Option<&str>) -> Result<Stri
     }
 
     require_no_maintenance(&cib)?;
+    resource::forecast::require_no_pending_fencing(&cib)?;
     if let Some(vip) = &vip {
         if let Some(node) = &node {
             let found = problems(&cib, node, vip);

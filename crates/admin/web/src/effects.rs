@@ -44,6 +44,21 @@ pub fn assumed_checks(l: Language) -> Effect {
     Effect { text, is_loss: false }
 }
 
+/// The warning of any preview while these nodes await fencing, which the prediction assumes to have succeeded.
+pub fn pending_fencing(l: Language, nodes: &[String]) -> Option<Effect> {
+    if nodes.is_empty() {
+        return None;
+    }
+
+    let nodes = l.list(nodes);
+    let text = say!(
+        l,
+        "The cluster is waiting to fence {nodes}. Until that succeeds, a resource that is stopped cannot start again. The following assumes that it has succeeded.",
+        "El clúster está esperando el fencing de {nodes}. Hasta que se complete, un recurso que se detenga no podrá volver a iniciarse. Lo siguiente supone que ya se ha completado."
+    );
+    Some(Effect { text, is_loss: true })
+}
+
 /// Says why a node is unhealthy for a virtual IP, if it is.
 pub fn failed_check(l: Language, vip: &VirtualIp<'_>, node: &str) -> Option<String> {
     let id = vip.id;

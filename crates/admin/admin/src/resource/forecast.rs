@@ -15,6 +15,10 @@ reports! {
     pub enum ForecastReport {
         Failed { reason: String } = Other("unable to simulate the change: {reason}"),
         NoResult = Other("the move could not be simulated"),
+        FencingPending { nodes: String } = Other(
+            "The cluster is waiting to fence {nodes}. Until that succeeds, a resource that is stopped cannot start on another \
+             node, so nothing was changed. Wait for the fencing, or repair it if it fails"
+        ),
     }
 }
 
@@ -103,6 +107,16 @@ pub fn pending(cib: &Document) -> Result<what_if::Prediction, Error> {
     let now = request();
     what_if::predict(cib, cib.clone(), &Default::default(), now.now_s, now.zone)
         .map_err(|error| failed(&error))
+}
+
+/// Refuses to move resources while a node awaits fencing. Their stops would run at once, but their starts would wait for it.
+/// A simulation does not show that outage, because its fencing always succeeds.
+pub fn require_no_pending_fencing(cib: &Document) -> Result<(), Error> {
+    let nodes = pending(cib)?.fenced;
+    if nodes.is_empty() {
+        return Ok(());
+    }
+    Err(Error::failed(ForecastReport::FencingPending { nodes: nodes.join(", ") }))
 }
 
 pub fn failed(error: &impl std::fmt::Display) -> Error {

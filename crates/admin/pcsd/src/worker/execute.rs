@@ -159,6 +159,7 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
         R::Unmanage => resource::unmanage(env, &resource::Manage { ids, with_monitors: false }),
         R::Restart => resource::restart(env, &resource::Restart { id, ..Default::default() }),
         R::Move { node } => {
+            resource::forecast::require_no_pending_fencing(&env.load()?)?;
             resource::move_autoclean(env, &resource::MoveAutoclean { id, node, ..Default::default() })
         }
         R::MoveWithConstraint { node } => {

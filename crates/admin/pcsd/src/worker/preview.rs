@@ -80,7 +80,9 @@ pub(super) fn effects(env: &mut Env<'_>, subject: Preview, language: Language) -
     };
 
     let outlook = simulate(env, subject)?;
-    let mut effects = web::failed_checks(language, &outlook, &cib);
+    let unfenced = resource::forecast::pending(&env.load()?)?.fenced;
+    let mut effects = Vec::from_iter(web::pending_fencing(language, &unfenced));
+    effects.extend(web::failed_checks(language, &outlook, &cib));
     effects.extend(web::effects(language, &outlook));
 
     if let Some(number) = checkpoint {
@@ -140,11 +142,15 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
         Operation::Resource(id, ResourceOperation::CleanUp { .. } | ResourceOperation::Refresh { .. }) => {
             return trial.clean_up(Some(&id)).map_err(failed);
         }
-        Operation::Resource(id, ResourceOperation::Move { node }) => resource::simulate_move(
-            env,
-            trial.cib(),
-            &resource::MoveAutoclean { id, node, ..Default::default() },
-        )?,
+        Operation::Resource(id, ResourceOperation::Move { node }) => {
+            // In the trial, a pending fencing has succeeded already.
+            resource::forecast::require_no_pending_fencing(&env.load()?)?;
+            resource::simulate_move(
+                env,
+                trial.cib(),
+                &resource::MoveAutoclean { id, node, ..Default::default() },
+            )?
+        }
         Operation::Resource(id, ResourceOperation::Restart) => {
             let request = resource::Enable { ids: vec![id.clone()], ..Default::default() };
             let disabled = changed(env, trial, |env| resource::disable(env, &request))?;
@@ -209,6 +215,60 @@ mod tests {
         assert_eq!(web(ResourceOperation::CleanUp { strict: false }), Ok(vec![]));
         assert_eq!(preview(Preview::NodeLoss("n1".into())), Ok(vec![Kind::Move]));
         assert!(preview(Preview::NodeLoss("n9".into())).is_err());
+    }
+
+    /// A cluster with fencing whose address runs on n1. If `is_lost`, n3 has left and awaits fencing.
+    fn fenced_cluster(is_lost: bool) -> MemoryStore {
+        let third =
+            "<node_state id='3' uname='n3' in_ccm='true' crmd='online' join='member' expected='member'/>";
+        let resources = "<primitive id='strip' class='stonith' type='fence_dummy'/>\
+            <primitive id='vip' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='i'>\
+            <nvpair id='ip' name='ip' value='192.0.2.1'/></instance_attributes><meta_attributes id='m'>\
+            <nvpair id='k' name='resource-stickiness' value='100'/></meta_attributes></primitive></resources>";
+        let text = CIB
+            .replace("value='false'", "value='true'")
+            .replace("</nodes>", "<node id='3' uname='n3'/></nodes>")
+            .replace("</resources>", resources)
+            .replace("rsc='web'", "rsc='vip'")
+            .replace("</status>", &format!("{third}</status>"));
+        let mut cib = what_if::at_rest(Document::parse(&text).unwrap(), 0, Zone::Fixed(0)).unwrap();
+        if is_lost {
+            let third = status::nodes(&cib).last().unwrap().element().id();
+            for (name, value) in [("in_ccm", "false"), ("crmd", "offline"), ("join", "down")] {
+                cib.set_attr(third, name, value);
+            }
+        }
+        MemoryStore(cib)
+    }
+
+    #[test]
+    fn no_service_is_moved_while_a_fencing_is_pending() {
+        const WAITING: &str = "The cluster is waiting to fence n3.";
+        let paths = Paths::default();
+        let shown = |is_lost, operation| {
+            let (mut store, mut reports) = (fenced_cluster(is_lost), Vec::new());
+            let env = &mut Env::new(&paths, &mut store, &mut reports);
+            effects(env, Preview::Operation(operation), Language::English)
+        };
+        let node = || Some("n2".to_string());
+        let move_vip = || Operation::Resource("vip".into(), ResourceOperation::Move { node: node() });
+        let drain = || Operation::Node("n1".into(), NodeOperation::Drain);
+
+        for operation in [&move_vip as &dyn Fn() -> Operation, &drain] {
+            let effects = shown(false, operation()).unwrap();
+            assert!(effects.iter().any(|it| it.text.starts_with("vip moves from n1")), "{effects:?}");
+            assert!(effects.iter().all(|it| !it.text.contains(WAITING)), "{effects:?}");
+            assert!(shown(true, operation()).unwrap_err().to_string().contains(WAITING));
+        }
+        for operation in [move_vip(), Operation::MoveVirtualIp { id: "vip".into(), node: node() }] {
+            let (mut store, mut reports) = (fenced_cluster(true), Vec::new());
+            let refusal =
+                execute::run(&mut Env::new(&paths, &mut store, &mut reports), operation).unwrap_err();
+            assert!(refusal.to_string().contains(WAITING), "{refusal}");
+        }
+
+        let anyway = shown(true, Operation::Node("n1".into(), NodeOperation::Standby(true))).unwrap();
+        assert!(anyway[0].is_loss && anyway[0].text.starts_with(WAITING), "{anyway:?}");
     }
 
     #[test]

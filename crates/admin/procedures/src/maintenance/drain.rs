@@ -330,6 +330,11 @@ pub(super) fn simulate(
 
 /// What draining a node would do, unless it would leave something on the node or take a service down.
 pub(super) fn predict(view: &View, node: &str, excused: &BTreeSet<String>) -> Result<Outlook, Error> {
+    let must_move = |id: &String| view.is_service(id) && !excused.contains(id);
+    if view.require_online(node).is_ok() && view.active_on(node).iter().any(must_move) {
+        forecast::require_no_pending_fencing(&view.cib)?;
+    }
+
     let (outlook, after) = simulate(view, |env| set_standby(env, node, true))?;
 
     let resources = after.active_on(node);
