@@ -116,3 +116,11 @@ fn unstandby_undoes_a_drain_unless_acls_hide_resources() {
     assert_eq!(action(true), Some(&nodes::UNSTANDBY));
     assert_eq!(action(false), Some(&nodes::UNSTANDBY_ANYWAY));
 }
+
+#[test]
+fn the_command_that_removes_a_node_does_not_show_a_mistyped_name() {
+    let form = Form::parse("resource=vip&node=n3&remove-node=n1");
+    let panel = Panel::new(&virtual_ip::VIP_NODE_REMOVE, form, Vec::new());
+    let command = panel.command(None).unwrap().text();
+    assert!(command.contains("--remove-node n3") && !command.contains("n1"), "{command}");
+}

@@ -151,7 +151,7 @@ actions! {
     .about(NODE)
     .given(&[RESOURCE])
     .dangerous()
-    .shown_as(|form| without_node(form).shown_command())
+    .shown_as(|form| Request { removed_nodes: vec![form.text(NODE)], ..without_node(form) }.shown_command())
     .refused_if(other_name)
     .note(
         "Removes the node from the whole cluster, and erases its cluster configuration. Its resources move to the other nodes.",
