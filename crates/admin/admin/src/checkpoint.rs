@@ -1,9 +1,13 @@
 //! Checkpoints: the earlier configurations that Pacemaker keeps on each node as `cib-N.raw`.
 
+use std::collections::BTreeSet;
 use std::time::SystemTime;
 
+use cib_model::resource::{Kind, Resource};
+use cib_model::{nodes, vip};
 use xml::Document;
 
+use crate::resource::State;
 use crate::{Env, Error, Paths, reports};
 
 reports! {
@@ -11,6 +15,14 @@ reports! {
         ListFailed { reason: String } = Other("unable to list checkpoints: {reason}"),
         Unreadable { reason: String } = Other("unable to read the checkpoint: {reason}"),
         NoConfiguration = CibLoadErrorBadFormat("unable to get cib, there is no configuration"),
+        OtherMembers { nodes: String } = Other(
+            "The cluster's nodes have changed since this checkpoint ({nodes}), so it cannot be restored: the cluster would \
+             forget a member, or fence a host that has left it. Revert the changes individually instead"
+        ),
+        UnorderedStops { ids: String } = Other(
+            "Restoring this checkpoint would delete the running resources {ids}, and stop them all at once, regardless of \
+             groups and ordering constraints. Disable them first, and repeat this when they have stopped"
+        ),
     }
 }
 
@@ -63,11 +75,61 @@ pub fn read(paths: &Paths, number: &str) -> Result<Document, ReadError> {
     pacemaker_client::read_document(&paths.cib_dir.join(format!("cib-{number}.raw"))).map_err(ReadError::File)
 }
 
+/// The names of the cluster nodes that only one of two configurations has, or that have another id in each.
+pub fn changed_members(old: &Document, new: &Document) -> BTreeSet<String> {
+    let members = |cib| -> BTreeSet<_> {
+        nodes::all(cib).filter(|node| !node.is_remote()).map(|node| (node.name(), node.id())).collect()
+    };
+    let before = members(old);
+    let after = members(new);
+    before.symmetric_difference(&after).filter_map(|(name, id)| name.or(*id)).map(str::to_string).collect()
+}
+
+/// The running services of `live` that `old` lacks. Fence devices and the helpers of virtual IPs need no order.
+fn deleted_services(old: &Document, live: &Document) -> Vec<String> {
+    let state = State::of(live);
+    let helpers = vip::helpers(live);
+    let primitives = Resource::all(live).filter(|it| it.kind() == Kind::Primitive);
+    let services = primitives.filter(|it| !it.is_fence_device() && !helpers.contains(it.id()));
+    let deleted = services.map(|it| it.id()).filter(|id| Resource::find(old, id).is_none());
+    deleted.filter(|id| !state.active(id).is_empty()).map(str::to_string).collect()
+}
+
 /// Replaces the configuration with that of a checkpoint. The status section is kept.
 pub fn restore(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
+    restore_if(env, number, |_, _| Ok(()))
+}
+
+/// As [`restore`], unless that would endanger a running cluster.
+///
+/// # Errors
+/// If the checkpoint has other cluster nodes, because corosync.conf is not restored with it. If it lacks several running
+/// services, because their order is deleted with them.
+pub fn restore_checked(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
+    restore_if(env, number, |old, live| {
+        let nodes = Vec::from_iter(changed_members(old, live));
+        if !nodes.is_empty() {
+            return Err(Error::failed(CheckpointReport::OtherMembers { nodes: nodes.join(", ") }));
+        }
+
+        let ids = deleted_services(old, live);
+        if ids.len() > 1 {
+            return Err(Error::failed(CheckpointReport::UnorderedStops { ids: ids.join(", ") }));
+        }
+        Ok(())
+    })
+}
+
+/// `check` gets the checkpoint and the CIB that it is about to replace.
+fn restore_if(
+    env: &mut Env<'_>,
+    number: &str,
+    check: impl Fn(&Document, &Document) -> Result<(), Error>,
+) -> Result<(), Error> {
     let old = read(env.paths, number)?;
     let source = old.child(old.root(), "configuration").ok_or(ReadError::NoConfiguration)?;
     env.change(|_, doc| {
+        check(&old, doc)?;
         let target = doc.child(doc.root(), "configuration");
         doc.overwrite(target.ok_or_else(|| Error::failed(CheckpointReport::NoConfiguration))?, &old, source);
         Ok(())

@@ -33,6 +33,8 @@ pub struct Revision {
     pub node: String,
     /// The name of the checkpoint before its last command, and the changes since then as the event log stores them.
     pub previous: Option<(String, Vec<String>)>,
+    /// Its last command has added or removed a cluster node, which no restore can undo.
+    pub changes_members: bool,
 }
 
 impl Revision {
@@ -52,6 +54,8 @@ impl Revision {
             client: text("update-client"),
             node: text("update-origin"),
             previous: previous.map(|(name, old)| (name.into(), changes(old, cib, secrets))),
+            changes_members: previous
+                .is_some_and(|(_, old)| !admin::checkpoint::changed_members(old, cib).is_empty()),
         }
     }
 }
@@ -201,6 +205,21 @@ fn masked(cib: &Document, secrets: &Secrets) -> Document {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_change_of_the_members_differs_from_a_change_of_their_attributes() {
+        let cib = |nodes: &str| {
+            Document::parse(&format!("<cib><configuration><nodes>{nodes}</nodes></configuration></cib>"))
+                .unwrap()
+        };
+        let old = cib("<node id='1' uname='n1'/>");
+        let changes_members = |nodes| {
+            Revision::new("2", &cib(nodes), None, Some(("1", &old)), &Secrets::default()).changes_members
+        };
+        assert!(changes_members(""));
+        assert!(changes_members("<node id='1' uname='n1'/><node id='2' uname='n2'/>"));
+        assert!(!changes_members("<node id='1' uname='n1'><instance_attributes id='a'/></node>"));
+    }
 
     #[test]
     fn a_changed_secret_is_a_changed_line_without_its_value() {

@@ -80,7 +80,7 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         Operation::TestNotification(id) => admin::notification::test(env, &id),
         Operation::MoveVirtualIp { id, node } => vip::move_to(env, &id, node.as_deref()).map(drop),
         Operation::RemoveVirtualIp(id) => vip::remove(env, &id),
-        Operation::RestoreCheckpoint(number) => admin::checkpoint::restore(env, &number),
+        Operation::RestoreCheckpoint(number) => admin::checkpoint::restore_checked(env, &number),
         Operation::SilenceWarning(key) => admin::warnings::silence(env, &[key]),
         Operation::UnsilenceWarning(key) => admin::warnings::unsilence(env, &[key]),
         Operation::Local(operation) => return on_local_files(env, operation),

@@ -271,6 +271,52 @@ mod tests {
         assert!(anyway[0].is_loss && anyway[0].text.starts_with(WAITING), "{anyway:?}");
     }
 
+    /// Restores the checkpoint `old` in a cluster that has settled with the configuration `live`.
+    fn restore(old: &str, live: &str) -> Result<(), String> {
+        let scratch = tempfile::tempdir().unwrap();
+        let paths = Paths { cib_dir: scratch.path().to_owned(), ..Paths::default() };
+        std::fs::write(paths.cib_dir.join("cib-1.raw"), old).unwrap();
+        let live = what_if::at_rest(Document::parse(live).unwrap(), 0, Zone::Fixed(0)).unwrap();
+        let mut store = MemoryStore(live.clone());
+        let mut reports = Vec::new();
+
+        let env = &mut Env::new(&paths, &mut store, &mut reports);
+        let previewed = simulate(env, Preview::Operation(Operation::RestoreCheckpoint("1".into())));
+        let outcome = execute::run(env, Operation::RestoreCheckpoint("1".into()));
+        assert_eq!(previewed.is_ok(), outcome.is_ok(), "{previewed:?}");
+        assert_eq!(store.0.to_text() == live.to_text(), outcome.is_err());
+        outcome.map(drop).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_restore_never_changes_the_members() {
+        let with = |node: &str| CIB.replace("</nodes>", &format!("{node}</nodes>"));
+        let three = with("<node id='3' uname='n3'/>");
+        let renumbered = with("<node id='4' uname='n3'/>");
+        for (old, live) in [(three.as_str(), CIB), (CIB, &three), (&renumbered, &three)] {
+            let refusal = restore(old, live).unwrap_err();
+            assert!(refusal.contains("nodes have changed since this checkpoint (n3)"), "{refusal}");
+        }
+        assert_eq!(restore(&with("<node id='r' uname='r' type='remote'/>"), CIB), Ok(()));
+    }
+
+    #[test]
+    fn a_restore_does_not_stop_a_group_out_of_order() {
+        let with_group = |members: &[&str], role: &str| {
+            let primitive =
+                |id| format!("<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'/>");
+            let members: String = members.iter().map(primitive).collect();
+            let meta = format!(
+                "<meta_attributes id='m'><nvpair id='r' name='target-role' value='{role}'/></meta_attributes>"
+            );
+            CIB.replace("</resources>", &format!("<group id='g'>{meta}{members}</group></resources>"))
+        };
+        let refusal = restore(CIB, &with_group(&["fs", "srv"], "Started")).unwrap_err();
+        assert!(refusal.contains("the running resources fs, srv"), "{refusal}");
+        assert_eq!(restore(CIB, &with_group(&["fs", "srv"], "Stopped")), Ok(()));
+        assert_eq!(restore(CIB, &with_group(&["fs"], "Started")), Ok(()));
+    }
+
     #[test]
     fn an_operation_that_acts_outside_the_cib_is_never_run_as_a_preview() {
         assert!(!Operation::Cluster(ClusterOperation::Destroy { all: true }).changes_only_cib());

@@ -146,7 +146,7 @@ actions! {
     .about(CHECKPOINT)
     .replaces_configuration()
     .note(
-        "Replaces the whole configuration, including nodes and ACLs. The current one remains available as a checkpoint.",
-        "Sustituye toda la configuración, incluidos los nodos y las ACL. La actual queda disponible como checkpoint.",
+        "Replaces the whole configuration, including node attributes and ACLs. The current one remains available as a checkpoint.",
+        "Sustituye toda la configuración, incluidos los atributos de los nodos y las ACL. La actual queda disponible como checkpoint.",
     );
 }

@@ -94,7 +94,7 @@ fn row(revision: &Revision, view: &View, viewer: &Viewer) -> Markup {
             td.buttons {
                 @if let Some((previous, _)) = revision.previous.as_ref().filter(|(_, changes)| !changes.is_empty()) {
                     a.a href=(View::Diff(previous.clone(), revision.name.clone()).address()) aria-label={ "Diff: " (name(l, &revision.name)) } { "Diff" }
-                    @if revision.client != CONTROLLER { (act(viewer, view, &UNDO, &[(CHECKPOINT, previous)])) }
+                    @if revision.client != CONTROLLER && !revision.changes_members { (act(viewer, view, &UNDO, &[(CHECKPOINT, previous)])) }
                 }
             }
         }
