@@ -58,6 +58,13 @@ const NEW_VALUES: &[(&str, &str, &str)] = &[
     ("-link-instance_attributes-rise", "5", "2"),
 ];
 
+/// The ends of the ids that commands no longer write: a virtual IP stores only an interface that the user has named.
+const DROPPED_IDS: &[&str] = &[
+    "-instance_attributes-nic",
+    "-link-instance_attributes-interface",
+    "-link-instance_attributes-configured",
+];
+
 struct Release {
     program: PathBuf,
     /// 0.1.0 has no hooks and another layout, and accepts endpoints and URLs that 0.2.0 does not.
@@ -344,6 +351,10 @@ fn written_configurations(program: &Path) -> Option<Vec<String>> {
 fn with_new_values(configuration: &str) -> String {
     let mut updated = String::new();
     for line in configuration.split_inclusive('\n') {
+        if line.contains("value=\"eth0") && DROPPED_IDS.iter().any(|id| line.contains(&format!("{id}\""))) {
+            continue;
+        }
+
         match NEW_VALUES.iter().find(|(id, ..)| line.contains(&format!("{id}\""))) {
             Some((_, former, new)) => {
                 updated += &line.replace(&format!("value=\"{former}\""), &format!("value=\"{new}\""));
