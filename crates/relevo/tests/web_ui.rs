@@ -178,8 +178,10 @@ fn history_and_logs_disclose_nothing_that_acls_hide() {
 
     let listed = c.ok("nodo1", "pcs config checkpoint");
     let first = listed.split([' ', ':']).nth(1).unwrap();
-    let (diff, restore) =
-        (format!("manage/diff?from={first}"), format!("manage?do=restore&checkpoint={first}"));
+    let diff = format!("manage/diff?from={first}");
+    // The first checkpoint lacks the nodes, so nobody may restore it here.
+    let last = listed.lines().last().and_then(|line| line.split([' ', ':']).nth(1)).unwrap();
+    let restore = format!("manage?do=restore&checkpoint={last}");
     let views = [
         "manage/graph",
         "manage/resource?id=SHOWN",

@@ -310,12 +310,20 @@ fn notifications_survive_the_dc_and_failing_recipients() {
         "cat /run/inbox/mail",
         &["Subject: RESOLVED cluster1: app was down", "was lost"],
     );
-    assert_eq!(mail.matches(&id).count(), 2, "{mail}");
+    // The alert is sent again if the start fails on a further node for long enough, but no message is repeated.
+    let messages = mail.split("From: ").filter(|message| message.contains(&id));
+    let subjects =
+        Vec::from_iter(messages.filter_map(|text| text.lines().find(|line| line.starts_with("Subject"))));
+    assert!(
+        (2..=3).contains(&subjects.len()) && subjects.windows(2).all(|pair| pair[0] != pair[1]),
+        "{mail}"
+    );
+    assert_eq!(mail.matches("Subject: RESOLVED cluster1: app").count(), 1, "{mail}");
     c.until("the script has run", |c| c.everywhere("cat /run/paged").contains("resolved hacluster {"));
     c.until("the webhook has the end", |_| {
         o.messages(&id).iter().any(|message| message["status"] == "resolved")
     });
-    assert_eq!(o.messages(&id).len(), 2);
+    assert!((2..=3).contains(&o.messages(&id).len()));
     c.until("no message is outstanding", |_| {
         o.ids(other).iter().all(|id| o.messages(id).iter().any(|message| message["status"] == "resolved"))
     });

@@ -50,7 +50,7 @@ fn an_address_that_no_node_can_have_does_not_disturb_the_others() {
 
     for (count, node) in [(1, "nodo2"), (2, "nodo1")] {
         c.ok(node, "ip link del eth1 && echo 1 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6");
-        await_listed(&c, "eth1 does not exist", count);
+        await_listed(&c, "no address of its own in the network", count);
     }
     // The new monitor runs at once.
     c.ok("nodo1", "pcs resource update vip op monitor interval=1s");

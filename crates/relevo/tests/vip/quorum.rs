@@ -52,7 +52,6 @@ fn four_nodes_serve_without_quorum_and_end_with_the_first_holder() {
     for node in ["nodo3", "nodo4"] {
         c.ok(node, "nft delete table inet f");
     }
-    c.all_online();
     await_listed_on(&c, "nodo1", ": healthy", 8);
     assert_eq!((holders(&c, IP), holders(&c, BOUND).len()), (vec!["nodo2"], 1));
     c.ok("nodo1", "relevo vip remove bound");
