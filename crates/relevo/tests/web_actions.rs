@@ -104,7 +104,7 @@ fn the_first_page_creates_the_same_pair_as_the_command() {
     let Some(c) = new_hosts("page-first", 2) else { return };
     c.browse(&scripts, "first-page.mjs");
     assert_eq!(c.holders().len(), 1, "{}", c.state());
-    c.ok("nodo2", "grep 'wait_for_all: 0' /etc/corosync/corosync.conf");
+    c.ok("nodo2", "pcs resource config vip | grep requires=nothing");
     assert!(c.ok("nodo2", "relevo vip add 172.31.0.100 --nodes nodo1,nodo2").contains("nothing to change"));
 }
 
