@@ -16,7 +16,12 @@ export async function start() {
   return chromium.launch({ executablePath: process.env.CHROMIUM, args });
 }
 
-// A browser session, logged in at a node.
+/**
+ * A browser session, logged in at a node.
+ * @param {any} browser
+ * @param {string} node
+ * @param {any} options The user to log in, and the options of the browser's context.
+ */
 export async function visitor(browser, node, { user = "hacluster", ...options } = {}) {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, viewport: { width: 1280, height: 900 }, locale: "en-US", ...options });
   const page = await context.newPage();
