@@ -549,6 +549,13 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
     let mut waits = own.iter().filter_map(|event| event.wait.as_ref());
     let attempt = waits.find_map(|wait| Some((wait.device.clone()?, wait.node.clone())));
 
+    // The scheduler fences no node while it manages no resource.
+    let options = &cluster.config.options;
+    let is_withheld =
+        options.maintenance_mode && options.has_quorum && attempt.is_none() && last_failure.is_none();
+    let end_maintenance =
+        is_withheld.then_some(Remedy::SetProperty { name: "maintenance-mode", value: false });
+
     let mut progress = match (&attempt, &last_failure) {
         (Some((device, Some(delegate))), _) => text!(
             "fencing with {device} is in progress on {delegate}",
@@ -563,6 +570,10 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
         _ if !cluster.config.options.has_quorum => {
             text!("fencing requires quorum", "sin quórum no se hace fencing")
         }
+        _ if is_withheld => text!(
+            "fencing does not start while maintenance mode is enabled",
+            "el fencing no comienza mientras el modo de mantenimiento esté activo"
+        ),
         _ => text!("fencing has not started yet", "aún no ha comenzado"),
     };
     if let (Some(_), Some(reason)) = (&attempt, &last_failure) {
@@ -586,7 +597,9 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
             "El fencing de {name} está pendiente{since:#} y sus recursos no se pueden recuperar"
         ),
         progress,
-        remedy: (last_failure.is_some() && may_be_off).then(|| Remedy::FenceNode(name.into())),
+        remedy: (last_failure.is_some() && may_be_off)
+            .then(|| Remedy::FenceNode(name.into()))
+            .or(end_maintenance),
         last_resort: may_be_off.then(|| Remedy::ConfirmPending(name.into())),
     }
 }

@@ -283,3 +283,20 @@ fn a_promotion_that_keeps_failing_needs_a_repair_also_between_its_attempts() {
     assert_eq!(problem_after(1).origin, health::Origin::Transition);
     assert_eq!(problem_after(2).remedy.unwrap(), "pcs resource cleanup db   (after fixing the cause on n1)");
 }
+
+#[test]
+fn a_fencing_that_maintenance_mode_withholds_is_not_awaited() {
+    let device = "<primitive id='f' class='stonith' type='fence_x'/>";
+    let cib = cluster(&(primitives(&["a"]) + device), &[&["a"], &[], &["offline"]])
+        .replace("name='stonith-enabled' value='false'", "name='maintenance-mode' value='true'")
+        .replace("expected='down'", "expected='member'");
+    let snapshot = of_text(&cib, &Outside::default());
+    let step = "pcs property set maintenance-mode=false";
+
+    let all = blocks(&snapshot);
+    let block = all.iter().find(|it| it[0].starts_with("n3 is waiting to be fenced")).unwrap();
+    assert_eq!(block[1..], ["fencing does not start while maintenance mode is enabled", step]);
+
+    let problem = snapshot.health.problems.iter().find(|it| it.reason == health::Reason::NodeUnclean);
+    assert_eq!(problem.unwrap().remedy.as_deref(), Some(step));
+}

@@ -101,7 +101,7 @@ pub struct PendingFencing {
     pub summary: Text,
     /// How far the fencing has got.
     pub progress: Text,
-    /// The safe next step, once an attempt has failed.
+    /// The safe next step, once an attempt has failed or while maintenance mode prevents one.
     pub remedy: Option<Remedy>,
     /// The step that corrupts data if the node is still running.
     pub last_resort: Option<Remedy>,
@@ -120,8 +120,12 @@ impl fmt::Display for Notice {
             Self::Unprotected(protection) => protection.fmt(f),
             Self::Pending(pending) => {
                 write!(f, "{}: {}", pending.summary, pending.progress)?;
-                if let Some(remedy) = &pending.remedy {
-                    write!(f, ". Next: fix the fence device, then {}", remedy.command())?;
+                match &pending.remedy {
+                    Some(retry @ Remedy::FenceNode(_)) => {
+                        write!(f, ". Next: fix the fence device, then {}", retry.command())?;
+                    }
+                    Some(remedy) => write!(f, ". Next: {remedy}")?,
+                    None => {}
                 }
                 match &pending.last_resort {
                     Some(confirm) => {
