@@ -58,10 +58,17 @@ pub(crate) fn record(snapshot: &mut Snapshot, facts: &Facts, zone: Zone) {
 /// Why a node is missing.
 pub(crate) fn describe(snapshot: &Snapshot, name: &str) -> Option<Text> {
     let node = snapshot.node(name)?;
+    let has_services = snapshot.health.primitives.values().any(|it| it.is_service);
     Some(match node.absence.as_ref()? {
         Absence::Fenced { by, time, cause, .. } => text!(
             "{name} was fenced by {by} at {time} ({cause})",
             "{by} hizo el fencing de {name} el {time} ({cause:#})"
+        ),
+        Absence::Lost if snapshot.is_fencing_off && has_services && !snapshot.has_only_virtual_ips => text!(
+            "node {name} was lost, and was not fenced because fencing is disabled; \
+             any services that it ran may still be running there too",
+            "se perdió el nodo {name}, y no hubo fencing porque está deshabilitado; \
+             los servicios que ejecutaba pueden seguir activos también allí"
         ),
         Absence::Lost if snapshot.is_fencing_off => text!(
             "node {name} was lost, and was not fenced because fencing is disabled",

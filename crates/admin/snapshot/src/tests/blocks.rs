@@ -300,3 +300,22 @@ fn a_fencing_that_maintenance_mode_withholds_is_not_awaited() {
     let problem = snapshot.health.problems.iter().find(|it| it.reason == health::Reason::NodeUnclean);
     assert_eq!(problem.unwrap().remedy.as_deref(), Some(step));
 }
+
+#[test]
+fn services_other_than_addresses_may_still_run_on_an_unfenced_node() {
+    let is_stated = |resources: &str| {
+        let mut outside = Outside::default();
+        let lost = serde_json::from_value(json!({"event": "lost", "node": "n2"})).unwrap();
+        outside.published.facts.note(&Entry::new(0, lost));
+        let snapshot = of_text(&cluster(resources, &[&[], &["offline"]]), &outside);
+
+        let status = blocks(&snapshot).concat().concat();
+        let alert: String = snapshot.health.problems.iter().filter_map(|it| it.explanation.clone()).collect();
+        [status, alert].map(|text| text.contains("may still be running there too"))
+    };
+
+    let address = "<primitive id='ip' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='i'>\
+        <nvpair id='v' name='ip' value='192.0.2.1'/></instance_attributes></primitive>";
+    assert_eq!(is_stated(&primitives(&["a"])), [true, true]);
+    assert_eq!(is_stated(address), [false, false]);
+}
