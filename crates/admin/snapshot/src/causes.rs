@@ -214,6 +214,7 @@ pub(crate) fn explain(
     absences::unify_remedies(snapshot, findings);
     for finding in findings.iter_mut() {
         evidence::add(snapshot, finding);
+        offer_standby_node(snapshot, trials, finding);
     }
 
     let mut causes = Vec::new();
@@ -240,6 +241,35 @@ pub(crate) fn explain(
         }
     }
     [causes, symptoms].concat()
+}
+
+/// Names a node in standby that could run a service which is down, unless the remedy already ends a standby.
+fn offer_standby_node(snapshot: &Snapshot, trials: &Trials<'_>, finding: &mut Finding) {
+    let is_standby = |node: &Node| node.state == NodeState::Standby;
+    if !snapshot.nodes.iter().any(is_standby) || matches!(finding.remedy, Some(Remedy::EndStandby(_))) {
+        return;
+    }
+
+    let is_outage = |it: &&Problem| {
+        it.level == Level::Down && it.origin == Origin::Fault && it.reason == Reason::NotRunning
+    };
+    let Some(id) = finding.problems.iter().find(is_outage).and_then(|it| it.resource.as_ref()) else {
+        return;
+    };
+    let nodes = trials.nodes_without_standby(id);
+    let Some(node) = nodes.iter().find(|it| snapshot.node(it).is_some_and(is_standby)) else { return };
+
+    finding.evidence.push(text!(
+        "{node} could run {id}, but is in standby (to end that: relevo drain {node} --undo)",
+        "{node} podría ejecutar {id}, pero está en standby (para sacarlo: relevo drain {node} --undo)"
+    ));
+    // A repair remains the next step, but a mere query does not end the outage.
+    if matches!(
+        finding.remedy,
+        Some(Remedy::ShowHealthAttributes | Remedy::ShowAttributes | Remedy::ShowConstraints)
+    ) {
+        finding.remedy = Some(Remedy::EndStandby(node.clone()));
+    }
 }
 
 /// What a finding adds to a problem, in the order of its block. `is_independent` tells that it was not made from a problem.

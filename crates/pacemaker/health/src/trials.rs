@@ -28,6 +28,8 @@ pub(crate) enum Repair {
     Nothing,
     /// Only the location constraints that depend on the date.
     Calendar,
+    /// Only the standby of any node.
+    Standby,
     /// Failures, left-over constraints, and bad results of checks.
     Faults,
     /// Those, and the absence or standby of any node.
@@ -122,6 +124,13 @@ impl<'a> Trials<'a> {
     #[must_use]
     pub fn without(&self, node: &str) -> Option<Rc<Trial>> {
         self.ask(Some(node), Repair::Nothing)
+    }
+
+    /// The nodes on which a primitive would run if no node were in standby.
+    #[must_use]
+    pub fn nodes_without_standby(&self, primitive: &str) -> Vec<String> {
+        let trial = self.ask(None, Repair::Standby);
+        trial.map(|it| it.nodes(primitive, Role::Started).to_vec()).unwrap_or_default()
     }
 
     pub(crate) fn ask(&self, lost: Option<&str>, repair: Repair) -> Option<Rc<Trial>> {
@@ -223,6 +232,9 @@ pub(crate) fn is_bad_result(record: Record<'_>) -> bool {
 fn obstacles(cib: &Document, repair: Repair) -> Vec<NodeId> {
     if repair == Repair::Nothing {
         return Vec::new();
+    }
+    if repair == Repair::Standby {
+        return node_attributes(cib).filter(|it| it.is_named("standby")).map(|it| it.node()).collect();
     }
     if repair == Repair::Calendar {
         let dated = locations(cib).filter(|it| it.descendants().any(|part| part.name() == "date_expression"));

@@ -319,3 +319,26 @@ fn services_other_than_addresses_may_still_run_on_an_unfenced_node() {
     assert_eq!(is_stated(&primitives(&["a"])), [true, true]);
     assert_eq!(is_stated(address), [false, false]);
 }
+
+#[test]
+fn an_outage_names_the_node_in_standby_that_could_end_it() {
+    let with_spare = |spare: &[&str]| {
+        let strategy =
+            "<nvpair id='h' name='node-health-strategy' value='migrate-on-red'/></cluster_property_set>";
+        let cib = cluster(&primitives(&["a"]), &[spare, &["#health-disk=red"], &["a:expired"]]);
+        of_text(&cib.replace("</cluster_property_set>", strategy), &Outside::default())
+    };
+    let offer = "n1 could run a, but is in standby (to end that: relevo drain n1 --undo)";
+
+    let snapshot = with_spare(&["standby=on"]);
+    let block = &blocks(&snapshot)[0];
+    assert_eq!(block[..3], ["a is down", "start of a failed on n3: expired", offer]);
+    assert_eq!(block.last().unwrap(), "pcs node unstandby n1");
+
+    let problem = &snapshot.health.problems[0];
+    assert!(problem.explanation.as_ref().unwrap().contains(offer), "{problem:?}");
+    assert_eq!(problem.remedy.as_ref(), block.last());
+
+    let barred = blocks(&with_spare(&["standby=on", "a:full"]));
+    assert!(!barred.concat().concat().contains("could run"), "{barred:?}");
+}
