@@ -283,3 +283,62 @@ fn a_promotion_that_keeps_failing_needs_a_repair_also_between_its_attempts() {
     assert_eq!(problem_after(1).origin, health::Origin::Transition);
     assert_eq!(problem_after(2).remedy.unwrap(), "pcs resource cleanup db   (after fixing the cause on n1)");
 }
+
+#[test]
+fn a_fencing_that_maintenance_mode_withholds_is_not_awaited() {
+    let device = "<primitive id='f' class='stonith' type='fence_x'/>";
+    let cib = cluster(&(primitives(&["a"]) + device), &[&["a"], &[], &["offline"]])
+        .replace("name='stonith-enabled' value='false'", "name='maintenance-mode' value='true'")
+        .replace("expected='down'", "expected='member'");
+    let snapshot = of_text(&cib, &Outside::default());
+    let step = "pcs property set maintenance-mode=false";
+
+    let all = blocks(&snapshot);
+    let block = all.iter().find(|it| it[0].starts_with("n3 is waiting to be fenced")).unwrap();
+    assert_eq!(block[1..], ["fencing does not start while maintenance mode is enabled", step]);
+
+    let problem = snapshot.health.problems.iter().find(|it| it.reason == health::Reason::NodeUnclean);
+    assert_eq!(problem.unwrap().remedy.as_deref(), Some(step));
+}
+
+#[test]
+fn services_other_than_addresses_may_still_run_on_an_unfenced_node() {
+    let is_stated = |resources: &str| {
+        let mut outside = Outside::default();
+        let lost = serde_json::from_value(json!({"event": "lost", "node": "n2"})).unwrap();
+        outside.published.facts.note(&Entry::new(0, lost));
+        let snapshot = of_text(&cluster(resources, &[&[], &["offline"]]), &outside);
+
+        let status = blocks(&snapshot).concat().concat();
+        let alert: String = snapshot.health.problems.iter().filter_map(|it| it.explanation.clone()).collect();
+        [status, alert].map(|text| text.contains("may still be running there too"))
+    };
+
+    let address = "<primitive id='ip' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='i'>\
+        <nvpair id='v' name='ip' value='192.0.2.1'/></instance_attributes></primitive>";
+    assert_eq!(is_stated(&primitives(&["a"])), [true, true]);
+    assert_eq!(is_stated(address), [false, false]);
+}
+
+#[test]
+fn an_outage_names_the_node_in_standby_that_could_end_it() {
+    let with_spare = |spare: &[&str]| {
+        let strategy =
+            "<nvpair id='h' name='node-health-strategy' value='migrate-on-red'/></cluster_property_set>";
+        let cib = cluster(&primitives(&["a"]), &[spare, &["#health-disk=red"], &["a:expired"]]);
+        of_text(&cib.replace("</cluster_property_set>", strategy), &Outside::default())
+    };
+    let offer = "n1 could run a, but is in standby (to end that: relevo drain n1 --undo)";
+
+    let snapshot = with_spare(&["standby=on"]);
+    let block = &blocks(&snapshot)[0];
+    assert_eq!(block[..3], ["a is down", "start of a failed on n3: expired", offer]);
+    assert_eq!(block.last().unwrap(), "pcs node unstandby n1");
+
+    let problem = &snapshot.health.problems[0];
+    assert!(problem.explanation.as_ref().unwrap().contains(offer), "{problem:?}");
+    assert_eq!(problem.remedy.as_ref(), block.last());
+
+    let barred = blocks(&with_spare(&["standby=on", "a:full"]));
+    assert!(!barred.concat().concat().contains("could run"), "{barred:?}");
+}
