@@ -1,14 +1,9 @@
-# rpm packages with the files of the Debian packages. packaging/build defines `staged` (their trees) and `own_version`.
+# rpm packages with the files of the Debian packages. packaging/build defines `staged` (their trees) and the versions.
 %global debug_package %{nil}
 %global __os_install_post %{nil}
 %global _build_id_links none
 # Older systems cannot unpack the default compression of newer rpm versions.
 %global _binary_payload %{?quick:w1}%{!?quick:w9}.gzdio
-%global program %{staged}/relevo/usr/sbin/relevo
-%global corosync_version %(%{program} corosync -v | sed -n "s/.*version '\\(.*\\)'.*/\\1/p")+relevo%{own_version}
-%global pacemaker_version %(%{program} pacemakerd --version | sed -n 's/^Pacemaker \\([0-9.]*\\).*/\\1/p')+relevo%{own_version}
-%global pcs_version %(%{program} pcs --version)+relevo%{own_version}
-%global crmsh_version %(%{program} crm --version | sed 's/^crm //')+relevo%{own_version}
 
 Name: relevo
 Version: %{own_version}

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
+use crate::architecture::Architecture;
 use crate::notices::{linked, list, metadata, text};
 use crate::report::skipped;
 use crate::run::{command, root, stdout};
@@ -31,7 +32,7 @@ const COMPATIBLE: &[&str] = &[
 /// # Errors
 /// One line for each problem.
 pub fn check() -> Result<(), String> {
-    let metadata = metadata()?;
+    let metadata = metadata(Architecture::Native)?;
     let manifest = std::fs::read_to_string(root().join("Cargo.toml")).map_err(|error| error.to_string())?;
     let faults =
         [unused(&metadata), undeclared(&metadata, &manifest), licences(&metadata), rebuilt_for_tests()?]
@@ -150,7 +151,7 @@ mod tests {
     /// With `autotests = false`, Cargo silently ignores a file that no test program names.
     #[test]
     fn every_test_file_is_part_of_a_program() {
-        for package in members(&metadata().unwrap()) {
+        for package in members(&metadata(Architecture::Native).unwrap()) {
             let programs: Vec<&Path> =
                 list(&package["targets"]).iter().map(|target| Path::new(text(&target["src_path"]))).collect();
             let directory = Path::new(text(&package["manifest_path"])).with_file_name("tests");

@@ -1,5 +1,6 @@
 //! Developer commands: `cargo xtask COMMAND`. `cargo xtask` alone lists them.
 
+mod architecture;
 mod bench;
 mod dependencies;
 mod edges;
@@ -45,7 +46,7 @@ cargo xtask COMMAND
   scheduler-oracle ARGS…      judge the scheduler: suite [NAME…], files FILE…, incidents FIRST [LAST] and others
   sim [--seeds N]             simulate clusters with faults, one per seed
   package [--program PATH]    packages for Debian with an apt repository of them, and for rpm
-  release [--tag vVERSION | --program PATH]
+  release [--architecture arm64] [--tag vVERSION | --program PATH]
                               packages, apt repository, tarball, checksums and licence list, in target/publish
   fuzz [NAME…] [--seconds N]  look for inputs that crash a decoder or a core
   starve [--minutes N]        rings on a starved machine keep their members (10 minutes; needs root)

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
+use crate::architecture::Architecture;
 use crate::run::root;
 
 /// The program that is packaged.
@@ -26,25 +27,20 @@ struct Linked {
 ///
 /// # Errors
 /// Cargo's metadata is unavailable, or a crate is missing.
-pub fn collect() -> Result<String, String> {
-    Ok(paragraphs(&crates()?))
+pub fn collect(architecture: Architecture) -> Result<String, String> {
+    Ok(paragraphs(&crates(architecture)?))
 }
 
 /// One line for each of those crates, with its version and licence.
 ///
 /// # Errors
 /// As [`collect`].
-pub fn table() -> Result<String, String> {
-    Ok(crates()?.iter().map(|linked| format!("{}\t{}\n", linked.name, linked.licence)).collect())
+pub fn table(architecture: Architecture) -> Result<String, String> {
+    Ok(crates(architecture)?.iter().map(|linked| format!("{}\t{}\n", linked.name, linked.licence)).collect())
 }
 
-/// The Rust target of this machine.
-pub fn platform() -> String {
-    format!("{}-unknown-linux-gnu", std::env::consts::ARCH)
-}
-
-fn crates() -> Result<Vec<Linked>, String> {
-    let metadata = metadata()?;
+fn crates(architecture: Architecture) -> Result<Vec<Linked>, String> {
+    let metadata = metadata(architecture)?;
     let linked = linked(&metadata);
     if linked.is_empty() {
         return Err("cargo metadata names no crate that is linked in".to_owned());
@@ -55,8 +51,9 @@ fn crates() -> Result<Vec<Linked>, String> {
 }
 
 /// Cargo's description of the workspace and of all its dependencies.
-pub fn metadata() -> Result<Value, String> {
-    let words = ["metadata", "--format-version", "1", "--locked", "--filter-platform", &platform()];
+pub fn metadata(architecture: Architecture) -> Result<Value, String> {
+    let platform = architecture.rust_target();
+    let words = ["metadata", "--format-version", "1", "--locked", "--filter-platform", &platform];
     let output = Command::new("cargo").args(words).current_dir(root()).output();
     let output = output.map_err(|error| format!("cargo metadata: {error}"))?;
     let complaint = |_| format!("cargo metadata: {}", String::from_utf8_lossy(&output.stderr));

@@ -3,13 +3,14 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::architecture::Architecture;
 use crate::notices;
 use crate::run::{command, root, target};
 
 /// The Cargo profile for packages: a smaller binary, at the cost of a longer build.
 pub const PROFILE: &str = "dist";
 
-/// Outputs in the target directory: the apt repository, the RPM packages, and the third-party notices.
+/// The outputs, in [`Architecture::output`]: the apt repository, the RPM packages, and the third-party notices.
 pub const REPOSITORY: &str = "apt";
 pub const RPMS: &str = "rpm";
 const NOTICES: &str = "notices";
@@ -28,7 +29,7 @@ pub fn package(arguments: &[String]) -> Result<(), String> {
                 .into(),
         ),
     };
-    build(&program)?;
+    build(&program, Architecture::Native)?;
     println!("\nOn a node: deb [trusted=yes] file:{} ./", target().join(REPOSITORY).display());
     Ok(())
 }
@@ -37,25 +38,24 @@ pub fn package(arguments: &[String]) -> Result<(), String> {
 ///
 /// # Errors
 /// A tool is missing or fails.
-pub fn build(program: &Path) -> Result<(), String> {
-    script("build", &[program, &collected_notices()?, &target().join(REPOSITORY), &target().join(RPMS)])
-}
+pub fn build(program: &Path, architecture: Architecture) -> Result<(), String> {
+    let output = architecture.output();
+    let notices = output.join(NOTICES);
+    let text = notices::collect(architecture)?;
+    let written = std::fs::create_dir_all(&output).and_then(|()| std::fs::write(&notices, text));
+    written.map_err(|error| format!("{}: {error}", notices.display()))?;
 
-/// A file with the notices of all third-party crates.
-fn collected_notices() -> Result<PathBuf, String> {
-    let path = target().join(NOTICES);
-    let written = std::fs::write(&path, notices::collect()?);
-    written.map(|()| path.clone()).map_err(|error| format!("{}: {error}", path.display()))
+    let script = root().join("packaging/build");
+    let paths = [program, &notices, &output.join(REPOSITORY), &output.join(RPMS)]
+        .map(|path| path.display().to_string());
+    let mut arguments: Vec<&str> = paths.iter().map(String::as_str).collect();
+    if architecture != Architecture::Native {
+        arguments.push(architecture.name());
+    }
+    command(&script.to_string_lossy(), &arguments)
 }
 
 /// The path of a prebuilt program. Steps run in the workspace, so the path must be valid there.
 pub fn built(path: &str) -> Result<PathBuf, String> {
     Path::new(path).canonicalize().map_err(|error| format!("--program {path}: {error}"))
-}
-
-fn script(name: &str, paths: &[&Path]) -> Result<(), String> {
-    let script = root().join("packaging").join(name);
-    let words: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    command(&script.display().to_string(), &words)
 }

@@ -68,6 +68,7 @@ const UNPACKED: &str = "openssh-server";
 const OLDEST_NODE: u32 = 20;
 
 /// Further packages for `--full`: to build and test Relevo's packages, for the fuzzer, for bundles, and for arm64.
+/// The test with Enterprise Linux's C library also needs micromamba, which Debian 12 does not have.
 pub const FOR_FULL: &[&str] = &[
     "ansible-core",
     "apt-utils",
@@ -81,10 +82,14 @@ pub const FOR_FULL: &[&str] = &[
     "gcc-aarch64-linux-gnu",
     "iptables",
     "libc6-dev-arm64-cross",
+    "libgcc-s1:arm64",
+    "libpam0g:arm64",
     "lintian",
+    "patchelf",
     "podman",
     "qemu-system-arm",
     "qemu-system-x86",
+    "qemu-user",
     "rpm",
     "systemd-container",
     "tgt",
@@ -111,6 +116,9 @@ pub fn install_packages(is_full: bool) -> Result<(), String> {
     }
     let mut packages = [FOR_TESTS, if is_full { FOR_FULL } else { &[] }].concat();
     packages.retain(|name| !is_installed(name));
+    if has_arm64(&packages) {
+        command("dpkg", &["--add-architecture", "arm64"])?;
+    }
     if !packages.is_empty() {
         command("apt-get", &["update", "-q"])?;
         let install =
@@ -134,8 +142,39 @@ pub fn install_tools() -> Result<(), String> {
 /// # Errors
 /// One of these Debian packages is missing.
 pub fn require(packages: &[&str]) -> Result<(), String> {
+    first_run(&commands_to_install(packages))
+}
+
+/// The commands that install those of these Debian packages that are missing.
+pub fn commands_to_install(packages: &[&str]) -> Vec<String> {
     let missing: Vec<&str> = packages.iter().copied().filter(|name| !is_installed(name)).collect();
-    if missing.is_empty() { Ok(()) } else { Err(format!("first run: apt-get install {}", missing.join(" "))) }
+    let sudo = if is_root() { "" } else { "sudo " };
+
+    let mut commands = Vec::new();
+    if has_arm64(&missing) {
+        commands.push(format!("{sudo}dpkg --add-architecture arm64"));
+        commands.push(format!("{sudo}apt-get update"));
+    }
+    if !missing.is_empty() {
+        // qemu-user recommends a package that would register it with the kernel for all foreign programs.
+        commands.push(format!("{sudo}apt-get install --no-install-recommends {}", missing.join(" ")));
+    }
+    commands
+}
+
+/// Asks the user to run these commands.
+///
+/// # Errors
+/// There is at least one.
+pub fn first_run(commands: &[String]) -> Result<(), String> {
+    if commands.is_empty() {
+        return Ok(());
+    }
+    Err(format!("prerequisites are missing; first run:\n  {}", commands.join("\n  ")))
+}
+
+fn has_arm64(packages: &[&str]) -> bool {
+    packages.iter().any(|name| name.ends_with(":arm64"))
 }
 
 /// Unpacks the package [`UNPACKED`] into `unpacked` in the target directory.
@@ -182,4 +221,22 @@ pub fn python_tools(requirements: &str) -> Result<(), String> {
 pub fn npm_tools() -> Result<(), String> {
     let script = r#"mkdir -p "$1" && cp tests/tools/package*.json "$1" && cd "$1" && npm ci --no-audit --no-fund --ignore-scripts"#;
     command("sh", &["-c", script, "sh", &npm().to_string_lossy()])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_error_names_all_missing_packages_and_their_architecture() {
+        assert_eq!(require(&[]), Ok(()));
+
+        let error = require(&["relevo-absent-a", "relevo-absent-b"]).unwrap_err();
+        assert!(error.ends_with(" relevo-absent-a relevo-absent-b"), "{error}");
+        assert!(!error.contains("--add-architecture"), "{error}");
+
+        let error = require(&["relevo-absent-a", "relevo-absent-b:arm64"]).unwrap_err();
+        assert!(error.contains("dpkg --add-architecture arm64"), "{error}");
+        assert!(error.ends_with(" relevo-absent-a relevo-absent-b:arm64"), "{error}");
+    }
 }
