@@ -1,55 +1,67 @@
 #!/bin/bash
-# Builds the checkout for arm64, and tests it in an emulated machine without a network. Needs root on Debian 12 for x86-64.
+# Builds the checkout for arm64, and tests it on emulated Debian hosts. Needs root on Debian 12 for x86-64.
 #
-#   run.sh unit [CRATE]  the unit tests of all libraries, or of one
-#   run.sh failover      `relevo lab tour`
+#   run.sh unit [CRATE…]         the unit tests of these libraries, or of those that depend on the architecture
+#   run.sh packages [INSTALLER]  builds the release, installs it on two hosts, and fails a virtual IP over. With the file
+#                                relevo-VERSION-aarch64.run of a release, nothing is built
 #
-# The guest has its own kernel, because user-mode emulation translates only some netlink messages and socket options, and
+# The hosts have their own kernel, because user-mode emulation translates only some netlink messages and socket options, and
 # needs an entry in binfmt_misc for a program that executes itself.
 set -euo pipefail
 
+# These crates use the C library's types, system calls, shared memory or the processor's cryptographic instructions. The
+# others compute the same on every 64-bit processor, and their tests would take most of the time under emulation.
+ARCHITECTURE_DEPENDENT=(sys qb knet runner agents remote-transport)
+TRIPLE=aarch64-unknown-linux-gnu
+
 part=${1:-}
-crate=${2:-}
-if [[ $part != unit && $part != failover ]]; then
-    echo 'usage: tests/arm64/run.sh unit [CRATE] | failover' >&2
+if [[ $part != unit && $part != packages ]]; then
+    echo 'usage: tests/arm64/run.sh unit [CRATE…] | packages [INSTALLER]' >&2
     exit 64
 fi
+shift
 
-cd -P "$(dirname "$0")/../.."
-checkout=$PWD
-work=$(realpath -m "${CARGO_TARGET_DIR:-target}/arm64")
-tests/arm64/unpack.sh "$work"
-
+here=$(dirname "$(realpath "$0")")
+checkout=${here%/tests/arm64}
+target=$(realpath -m "${CARGO_TARGET_DIR:-$checkout/target}")
+work=$(realpath -m "$target/arm64")
 job=$work/$part
-rm -rf "$job"
-mkdir "$job"
 
-triple=aarch64-unknown-linux-gnu
-export RUSTC=$work/rustc
-export CARGO_TARGET_DIR=$work/build
-export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc
-# The toolchain has libpam, but only the guest has the libraries that libpam needs.
-export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUSTFLAGS=-Clink-arg=-Wl,--allow-shlib-undefined
-if [[ $part == unit ]]; then
+# Runs a command with the compiler for arm64.
+cross() {
+    "$here/compiler.sh" "$work/compiler"
+    env --chdir="$checkout" RUSTC="$work/compiler/rustc" CARGO_TARGET_DIR="$work/build" "$@"
+}
+
+# Runs a script of this directory in namespaces, so that its hosts reach nothing else and end with it.
+with_hosts() {
+    "$here/system.sh" "$work/system"
+    setpriv --pdeathsig=KILL unshare --net --pid --fork --kill-child --mount-proc "$here/$1" "$work/system" "$job" "${@:2}"
+}
+
+unit() {
+    local crates=("$@")
+    ((${#crates[@]} > 0)) || crates=("${ARCHITECTURE_DEPENDENT[@]}")
+
     # This runner only prints the directory and the path of each test program, so that one boot serves all of them.
-    cargo test --locked --target $triple --workspace --lib \
-        --config "target.$triple.runner = ['sh', '-c', 'pwd; realpath \"\$0\"']" >"$job/programs"
-else
-    cargo build --locked --target $triple --bin relevo
-    cp "$CARGO_TARGET_DIR/$triple/debug/relevo" "$job"
-fi
+    cross cargo test --locked --target $TRIPLE --lib "${crates[@]/#/--package=}" \
+        --config "target.$TRIPLE.linker = 'aarch64-linux-gnu-gcc'" \
+        --config "target.$TRIPLE.runner = ['sh', '-c', 'pwd; realpath \"\$0\"']" >"$job/programs"
+    with_hosts unit.sh "$checkout"
+}
 
-cd "$job"
-cp "$checkout/tests/arm64/guest.sh" init
-printf '%s\n' "$part" "$crate" "$checkout" "$work" >arguments
-files=(*)
-printf '%s\n' "${files[@]}" | cpio --quiet --create --format=newc | cat ../initrd - >initrd
+packages() {
+    if (($# > 0)); then
+        with_hosts failover.sh "$(realpath "$1")"
+        return
+    fi
 
-# With -icount, an instruction takes one nanosecond of the guest's time, so that slow emulation does not cause timeouts.
-qemu-system-aarch64 -machine virt -cpu cortex-a72 -icount shift=0 -m 4096 \
-    -nodefaults -nic none -display none -no-reboot -serial stdio -device virtio-rng-pci \
-    -kernel ../kernel -initrd initrd -append 'console=ttyAMA0 quiet panic=-1 mitigations=off cryptomgr.notests' \
-    -virtfs "local,path=$checkout,mount_tag=checkout,security_model=none,readonly=on" \
-    -virtfs "local,path=$work,mount_tag=work,security_model=none,readonly=on" </dev/null | tee console
-rm initrd
-grep -q '^arm64: passed' console
+    # `cargo xtask` would also compile xtask with the compiler for arm64.
+    env --chdir="$checkout" CARGO_TARGET_DIR="$target" cargo build --locked --quiet --bin xtask
+    cross "$target/debug/xtask" release --architecture arm64
+    with_hosts failover.sh "$work/build/$TRIPLE"/publish/relevo-*-aarch64.run
+}
+
+rm -rf "$job"
+mkdir -p "$job"
+"$part" "$@"

@@ -198,9 +198,10 @@ fn of_other_builds() -> Vec<Part> {
     const FUZZER: Inputs = Inputs::program_and(&["crates/pacemaker/pacemaker-core/tests/recordings", "fuzz"]);
     // The unit tests of all crates read samples from these directories.
     const UNIT_TESTS: Inputs = Inputs { crates: &[], paths: &["contrib", "crates", "packaging", "tests"] };
+    const PACKAGES: Inputs = Inputs::program_and(&["packaging", "tests/arm64"]);
 
     let mut parts = vec![in_background("source/fuzz", 60, FUZZER, &xtask("fuzz --seconds 10"))];
-    for (name, inputs) in [("unit", UNIT_TESTS), ("failover", Inputs::program_and(&["tests/arm64"]))] {
+    for (name, inputs) in [("unit", UNIT_TESTS), ("packages", PACKAGES)] {
         let mut runner = Command::new("tests/arm64/run.sh");
         runner.arg(name);
         parts.push(in_background(&format!("source/arm64/{name}"), 120, inputs, &runner).with_group_lock());
