@@ -1,7 +1,7 @@
 """Measures what the clients of a virtual IP notice of an outage of one node, under Relevo and under keepalived.
 
 Both products run on the same nodes, each with its own address, so they meet the same fault at the same moment.
-docs/internals/measurements.md explains the faults and the results. The exit status is 1 if a cell could not run.
+docs/reference/measurements.md explains the faults and the results. The exit status is 1 if a cell could not run.
 """
 
 import argparse

@@ -20,7 +20,7 @@ use table::Table;
 
 /// The page for users, and the page with the long tables of single components.
 const USER_PAGE: &str = "docs/reference/benchmarks.md";
-const COMPONENT_PAGE: &str = "docs/internals/measurements.md";
+const COMPONENT_PAGE: &str = "docs/reference/measurements.md";
 
 /// Runs one benchmark or all, prints the tables and writes them to their pages.
 ///
