@@ -1,4 +1,4 @@
-//! Reads points in time (docs/internals/formats.md has the departures from ISO 8601).
+//! Reads points in time (docs/reference/commands.md has the departures from ISO 8601).
 
 use super::{DAY_S, Time, YEAR_MAX, month_days, week, year_days};
 
