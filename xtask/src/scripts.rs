@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use crate::package::PROFILE;
 use crate::programs;
 use crate::report::{Count, skipped};
 use crate::run::{command, is_root, root, target};
@@ -23,16 +24,16 @@ pub fn vm_runner() -> Command {
     runner
 }
 
-/// Runs these scenarios of `tests/vm`, or all of them. The guests get a release build, because they may be emulated.
+/// Runs these scenarios of `tests/vm`, or all of them. The guests get an optimised build, because they may be emulated.
 pub fn virtual_machines(names: &[String]) -> Outcome {
     if !is_root() {
         skipped("virtual machines: not root");
         return (Count { skipped: 1, ..Count::default() }, Ok(()));
     }
-    if let Err(reason) = command("cargo", &["build", "--release", "--package", "relevo"]) {
+    if let Err(reason) = command("cargo", &["build", "--profile", PROFILE, "--package", "relevo"]) {
         return (Count { failed: 1, ..Count::default() }, Err(reason));
     }
     let mut runner = vm_runner();
-    runner.arg("--program").arg(target().join("release/relevo")).args(names);
+    runner.arg("--program").arg(target().join(PROFILE).join("relevo")).args(names);
     programs::run_script("virtual machines", runner)
 }

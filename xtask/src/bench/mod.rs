@@ -15,6 +15,7 @@ mod vip_instances;
 
 use std::path::{Path, PathBuf};
 
+use crate::package::PROFILE;
 use crate::run::{command, is_root, root, take_option, target};
 use table::Table;
 
@@ -41,9 +42,9 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         return Err("upstream's programs need root: run it as root".into());
     }
     if built.is_none() {
-        command("cargo", &["build", "--release", "--quiet", "--package", "relevo"])?;
+        command("cargo", &["build", "--profile", PROFILE, "--quiet", "--package", "relevo"])?;
     }
-    let program = install(&built.unwrap_or_else(|| target().join("release/relevo")))?;
+    let program = install(&built.unwrap_or_else(|| target().join(PROFILE).join("relevo")))?;
     if matches!(wanted, "scheduler" | "all") {
         eprintln!("\n▸ bench scheduler (some minutes, most of them upstream's)");
         scheduler::run(&program, &root().join(COMPONENT_PAGE))?;
@@ -112,7 +113,7 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
 /// Copies a program, as `install` would. The page cache holds a file that the linker wrote in single pages, which costs a
 /// fifth of a short command's time until the file is read from disk again.
 fn install(from: &Path) -> Result<PathBuf, String> {
-    let dir = target().join("release/installed");
+    let dir = target().join(PROFILE).join("installed");
     let to = dir.join(from.file_name().unwrap_or_default());
     let fault = |error: std::io::Error| format!("{}: {error}", to.display());
     std::fs::create_dir_all(&dir).map_err(fault)?;
