@@ -38,7 +38,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: rust:bookworm
+      # The parts packages/*/el9 need micromamba, which rust:bookworm lacks. Set GATE_IMAGE to an image that adds it.
+      image: ${{ vars.GATE_IMAGE || 'rust:bookworm' }}
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4
