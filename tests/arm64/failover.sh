@@ -28,6 +28,9 @@ install_on() {
     on "$1" 'set -e; uname -srm; hostname >/var/www/html/index.html; sh relevo-*.run' </dev/null 2>&1 | sed "s/^/$1: /"
 }
 
+# A host that gets no processor time misses its token, so the hosts go before other work. Containers may forbid this.
+renice -10 $$ >/dev/null || true
+
 say 'boot two hosts, and run the installer'
 switch_on n1
 switch_on n2
@@ -35,13 +38,6 @@ install_on n1 &
 first=$!
 install_on n2
 wait $first
-
-# A host that gets no processor time misses its token, so the emulators now go before other work. Containers may forbid this.
-for emulator in "${emulators[@]}"; do
-    for thread in "/proc/$emulator"/task/*; do
-        renice --priority -10 --pid "${thread##*/}" >/dev/null || true
-    done
-done
 
 say 'add the virtual IP'
 ! answer || fail "$ADDRESS answers before it has been added"

@@ -10,7 +10,7 @@ fi
 export PATH=/usr/sbin:/usr/bin HOME=/root LC_ALL=C DEBIAN_FRONTEND=noninteractive
 
 # stty waits until the console has sent its output. The kernel panics if this process ends before the power is off.
-trap 'sync; mount -o remount,ro /; stty sane; echo o >/proc/sysrq-trigger; sleep 60' EXIT
+trap 'sync; stty sane; echo o >/proc/sysrq-trigger; sleep 60' EXIT
 mount -t proc proc /proc
 mount -t devtmpfs dev /dev
 mount -t tmpfs run /run
