@@ -87,7 +87,7 @@ fn poll<T>(
             Err(Unmet::NotYet(missing)) => {
                 holds_since = None;
                 // The local daemons may have restarted.
-                env.store.disconnect();
+                env.store.expect_restart();
 
                 let reason = missing.to_string();
                 if began.elapsed().as_secs() >= timeout_s {

@@ -158,7 +158,7 @@ fn set_requires(env: &mut Env<'_>, ids: &[String], value: &str) -> Result<(), Er
 }
 
 fn start(env: &mut Env<'_>, target: &Target) -> Result<(), Error> {
-    env.store.disconnect();
+    env.store.expect_restart();
     cluster::start(env, target, SETTLE)?;
     env.wait(SETTLE)
 }

@@ -84,6 +84,10 @@ impl NodeChange {
         }
     }
 
+    pub(crate) fn changes_members(&self) -> bool {
+        matches!(self.action, Action::Admit { .. } | Action::Remove { .. })
+    }
+
     pub(crate) fn removes_this_host(&self) -> bool {
         matches!(self.action, Action::Remove { is_local: true, .. })
     }
@@ -136,7 +140,7 @@ impl NodeChange {
         let result = self.run_action(env);
         env.force = force;
         // This host's daemons may have restarted.
-        env.store.disconnect();
+        env.store.expect_restart();
         result
     }
 
