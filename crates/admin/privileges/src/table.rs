@@ -108,7 +108,7 @@ pub static TABLE: &[Rule] = &[
     Rule { routes: "/metrics", ..rule(Privilege::ReadMetrics) },
     Rule {
         remote: "add_constraint_remote add_constraint_rule_remote add_constraint_set_remote add_fence_level_remote
-            add_group add_meta_attr_remote add_node_attr_remote manage_resource remove_constraint_remote
+            add_group add_meta_attr_remote add_node_attr_remote manage_resource relevo_maintenance remove_constraint_remote
             remove_constraint_rule_remote remove_nodes_from_cib remove_resource remove_stonith_watchdog_timeout
             resource_change_group resource_clone resource_promotable resource_start resource_stop resource_unclone
             resource_ungroup set_node_utilization set_resource_utilization set_stonith_watchdog_timeout_to_zero
@@ -165,7 +165,7 @@ pub static TABLE: &[Rule] = &[
     Rule {
         commands: "cluster destroy, cluster destroy ..., cluster node, cluster node ..., cluster sync, cluster sync ...",
         remote: "cluster_add_nodes cluster_destroy relevo_qnetd_ensure relevo_survey relevo_vip_node relevo_vip_survey
-            relevo_maintenance relevo_network set_corosync_conf",
+            relevo_network set_corosync_conf",
         files: "corosync_conf",
         api: "cluster.add_nodes cluster.remove_nodes cluster.rename",
         ..rule(Privilege::ChangeMembership)

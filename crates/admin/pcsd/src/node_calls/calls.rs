@@ -137,7 +137,7 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
         // The doctor exits with 1 when it finds a problem.
         "relevo_doctor" => Answer::ok(programs::run("doctor", &["--json"], SHORT).await.stdout),
         network::CALL => host_network(form).await,
-        inquiry::CALL => maintenance(form).await,
+        inquiry::CALL => maintenance(form, context).await,
         logs::CALL => log(form, context.user).await,
         "get_sw_versions" => Answer::ok(software().to_string()),
         "capabilities" => Answer::ok(capabilities()),
@@ -200,8 +200,16 @@ async fn host_network(form: &HashMap<String, String>) -> Answer {
     }
 }
 
-/// A process of its own answers, because it runs resource agents.
-async fn maintenance(form: &HashMap<String, String>) -> Answer {
+/// A process of its own answers, because it runs resource agents. ACLs filter neither its probes nor its answer.
+async fn maintenance(form: &HashMap<String, String>, context: &CallContext<'_>) -> Answer {
+    let user = context.user;
+    if !access::is_allowed(context.directory, user, privileges::Permission::Full) {
+        let shown = crate::web_pages::context::read("", user).await;
+        if !shown.is_whole_for(user) || shown.is_read_only_for(user) {
+            return Answer::denied();
+        }
+    }
+
     let text = form.get(inquiry::FIELD).map(String::as_str).unwrap_or_default();
     let Ok(question) = serde_json::from_str::<inquiry::Question>(text) else {
         return Answer { code: 400, text: "invalid question".into() };
