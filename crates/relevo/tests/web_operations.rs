@@ -33,10 +33,12 @@ fn add_team(c: &Cluster) {
 #[test]
 fn fencing_is_chosen_from_cards_in_five_clicks() {
     let Some((c, scripts)) = with_team("page-cards") else { return };
-    for language in LANGUAGES {
-        c.browse(&scripts, &format!("fencing.mjs {language}"));
+    c.lab.strip("strip-a", "password=good").unwrap();
+    for (language, password) in LANGUAGES.into_iter().zip(["good", "wrong"]) {
+        c.browse(&scripts, &format!("fencing.mjs {language} {password}"));
         assert!(c.ok("nodo2", "pcs property config").contains("stonith-enabled=true"));
-        assert!(c.ok("nodo2", "pcs stonith config power").contains("fence_lab"));
+        let device = c.ok("nodo2", "pcs stonith config power");
+        assert!(device.contains("nodo1.example.com nodo2.example.com"), "{device}");
         c.ok("nodo1", "pcs property set stonith-enabled=false && pcs stonith delete power --force");
     }
 }
@@ -65,6 +67,19 @@ fn undo_brings_a_removed_virtual_ip_back() {
         c.browse(&scripts, &format!("undo.mjs {language}"));
         assert_eq!(configuration(), before);
         c.until("the address is back", |c| c.holders().len() == 1);
+    }
+}
+
+#[test]
+fn failed_moves_give_their_cause_and_are_one_row_of_the_history() {
+    let Some((c, scripts)) = with_team("page-failed") else { return };
+    c.ok("nodo1", "mkdir /run/here && pcs resource defaults update resource-stickiness=100");
+    c.ok("nodo1", "pcs resource create LOCAL ocf:pacemaker:Dummy state=/run/here/state --wait=60");
+    for language in LANGUAGES {
+        c.ok("nodo1", "pcs resource cleanup && crm_resource --wait");
+        c.browse(&scripts, &format!("failed-move.mjs {language}"));
+        c.ok("nodo1", "crm_resource --wait && test -e /run/here/state");
+        assert!(!c.status().contains("standby"), "{}", c.state());
     }
 }
 
@@ -120,6 +135,9 @@ fn the_page_of_a_virtual_ip_has_its_moves_and_changes_its_nodes() {
         });
     }
 
+    c.ok("nodo1", &format!("pcs stonith create power fence_lab pcmk_host_list='{BOTH}'"));
+    c.ok("nodo1", "pcs property set stonith-enabled=true");
+
     let members = || c.ok("nodo2", "grep -c ring0_addr /etc/corosync/corosync.conf");
     for (language, host) in LANGUAGES.into_iter().zip(["nodo3.example.com", "172.31.0.13"]) {
         c.ok("nodo1", "pcs resource disable vip-check-clone");
@@ -140,5 +158,15 @@ fn the_overview_shows_the_faulty_node_and_acts_in_two_clicks() {
         c.ok("nodo1", "crm_resource --fail -r DB -N nodo2.example.com && crm_resource --wait");
         c.browse(&scripts, &format!("overview.mjs {language}"));
         assert!(!c.status().contains("Failed Resource Actions"), "{}", c.state());
+    }
+}
+
+#[test]
+fn a_healthy_cluster_shows_its_risks_in_one_notice() {
+    let Some((c, scripts)) = with_team("page-risks") else { return };
+    c.everywhere("sed -i 's/two_node: 1/&\\n    wait_for_all: 0/' /etc/corosync/corosync.conf");
+    c.ok("nodo1", "pcs resource create DATA ocf:pacemaker:Dummy --wait=60");
+    for language in LANGUAGES {
+        c.browse(&scripts, &format!("risks.mjs {language}"));
     }
 }

@@ -19,6 +19,10 @@ reports! {
             "The cluster's nodes have changed since this checkpoint ({nodes}), so it cannot be restored: the cluster would \
              forget a member, or fence a host that has left it. Revert the changes individually instead"
         ),
+        Halfway { number: String } = Other(
+            "Checkpoint {number} was written in the middle of a command, so its configuration is incomplete. Choose \
+             \"Undo\" in the row of that command instead"
+        ),
         UnorderedStops { ids: String } = Other(
             "Restoring this checkpoint would delete the running resources {ids}, and stop them all at once, regardless of \
              groups and ordering constraints. Disable them first, and repeat this when they have stopped"
@@ -86,13 +90,25 @@ pub fn changed_members(old: &Document, new: &Document) -> BTreeSet<String> {
 }
 
 /// The running services of `live` that `old` lacks. Fence devices and the helpers of virtual IPs need no order.
-fn deleted_services(old: &Document, live: &Document) -> Vec<String> {
+pub fn deleted_services(old: &Document, live: &Document) -> Vec<String> {
     let state = State::of(live);
     let helpers = vip::helpers(live);
     let primitives = Resource::all(live).filter(|it| it.kind() == Kind::Primitive);
     let services = primitives.filter(|it| !it.is_fence_device() && !helpers.contains(it.id()));
     let deleted = services.map(|it| it.id()).filter(|id| Resource::find(old, id).is_none());
     deleted.filter(|id| !state.active(id).is_empty()).map(str::to_string).collect()
+}
+
+/// Whether these services can stop in any order. The addresses of a virtual IP and the service behind it hold no data for
+/// each other.
+fn need_no_order(ids: &[String], live: &Document) -> bool {
+    let is_part = |vip: &vip::VirtualIp<'_>, id: &String| {
+        let runs_unit = |unit| {
+            Resource::find(live, id).is_some_and(|it| it.agent().kind.trim_end_matches(".service") == unit)
+        };
+        vip.addresses().any(|(address, _)| address.id() == id) || vip.unit().is_some_and(runs_unit)
+    };
+    ids.len() < 2 || vip::all(live).iter().any(|vip| ids.iter().all(|id| is_part(vip, id)))
 }
 
 /// Replaces the configuration with that of a checkpoint. The status section is kept.
@@ -113,7 +129,7 @@ pub fn restore_checked(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
         }
 
         let ids = deleted_services(old, live);
-        if ids.len() > 1 {
+        if !need_no_order(&ids, live) {
             return Err(Error::failed(CheckpointReport::UnorderedStops { ids: ids.join(", ") }));
         }
         Ok(())

@@ -40,6 +40,8 @@ pub enum Operation {
     },
     RemoveVirtualIp(String),
     RestoreCheckpoint(String),
+    /// Restores this checkpoint, unless it was written in the middle of a command.
+    Undo(String),
     SilenceWarning(String),
     UnsilenceWarning(String),
     /// Returns the definitions of all cluster properties.
@@ -82,6 +84,7 @@ impl Operation {
             | Self::UpdateOp(..)
             | Self::DeleteOp(_)
             | Self::RestoreCheckpoint(_)
+            | Self::Undo(_)
             | Self::SilenceWarning(_)
             | Self::UnsilenceWarning(_)
             | Self::SetProperties(_)
@@ -126,6 +129,8 @@ pub enum ResourceOperation {
     Restart,
     Move {
         node: Option<String>,
+        /// Only the promoted role moves.
+        promoted_only: bool,
     },
     MoveWithConstraint {
         node: Option<String>,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{NodeOperation as N, Operation, ResourceOperation as R};
+use crate::{NodeOperation as N, Operation};
 
 /// What to simulate on a copy of the CIB.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,8 +18,9 @@ impl Preview {
             Operation::Node(name, N::Fence | N::TestFencing) => return Some(Preview::NodeLoss(name)),
             Operation::Node(name, N::Stop | N::Remove) => Operation::Node(name, N::Standby(true)),
             Operation::Node(name, N::UndoDrain) => Operation::Node(name, N::Standby(false)),
-            Operation::RemoveVirtualIp(id) => Operation::Resource(id, R::Delete),
-            Operation::Resource(..) | Operation::Node(_, N::Drain) => operation,
+            Operation::Resource(..) | Operation::RemoveVirtualIp(_) | Operation::Node(_, N::Drain) => {
+                operation
+            }
             _ if operation.changes_only_cib() => operation,
             _ => return None,
         };

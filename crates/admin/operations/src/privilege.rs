@@ -33,7 +33,7 @@ impl Operation {
             Self::Local(operation) => of_local(operation),
             Self::TestFenceDevice(_) => Privilege::Fence,
             Self::Acl(_) => Privilege::ChangeAcls,
-            Self::RestoreCheckpoint(_) => Privilege::Restore,
+            Self::RestoreCheckpoint(_) | Self::Undo(_) => Privilege::Restore,
             Self::PropertyDefinitions => Privilege::View,
         }]
     }

@@ -60,6 +60,8 @@ pub fn find(name: &str) -> Option<&'static Action> {
 type Label = (&'static str, &'static str);
 /// A function of a form's values.
 type Rule<T> = fn(&Values<'_>) -> T;
+/// A sentence about a form's values, if it applies to them.
+type Remark = fn(&Values<'_>, Language) -> Option<String>;
 
 pub struct Action {
     /// Its name in URLs and forms.
@@ -86,7 +88,8 @@ pub struct Action {
     pub(crate) initial_values: Option<Rule<Vec<(&'static Field, String)>>>,
     /// The whole command without secrets, if it has options that the form lacks.
     pub(crate) whole_command: Option<Rule<String>>,
-    pub(crate) refusal: Option<fn(&Values<'_>, Language) -> Option<String>>,
+    pub(crate) refusal: Option<Remark>,
+    pub(crate) caution: Option<Remark>,
     for_virtual_ip: Option<&'static Action>,
     without_whole_cib: Option<&'static Action>,
 }
@@ -149,6 +152,7 @@ impl Action {
             initial_values: None,
             whole_command: None,
             refusal: None,
+            caution: None,
             for_virtual_ip: None,
             without_whole_cib: None,
         }
@@ -191,8 +195,13 @@ impl Action {
     }
 
     /// The form shows the reason that this function returns, instead of a preview.
-    const fn refused_if(self, reason: fn(&Values<'_>, Language) -> Option<String>) -> Action {
+    const fn refused_if(self, reason: Remark) -> Action {
         Action { refusal: Some(reason), ..self }
+    }
+
+    /// The form shows the warning that this function returns, even before it is filled in.
+    const fn warns_if(self, warning: Remark) -> Action {
+        Action { caution: Some(warning), ..self }
     }
 
     /// A link opens `other` for a virtual IP, whose checks this action would ignore or leave behind.

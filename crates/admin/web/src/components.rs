@@ -18,6 +18,10 @@ pub fn pill(tone: Tone, text: &str) -> Markup {
     html! { span class={ "pill " (tone.class()) } { (text) } }
 }
 
+pub fn warning(l: Language, text: &str) -> Markup {
+    html! { p.caution { strong { (l.say("Warning: ", "Aviso: ")) } (text) } }
+}
+
 pub fn state_of(l: Language, resource: &Resource) -> Markup {
     let (tone, text) = phrases::overall_state(l, resource);
     pill(tone, text)

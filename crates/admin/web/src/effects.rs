@@ -3,6 +3,7 @@
 use cib_model::vip::{self, VirtualIp};
 use serde::{Deserialize, Serialize};
 use simulate::what_if::{Change, Kind, Outlook};
+use simulate::why::ReasonKind;
 
 use crate::Language;
 use crate::language::say;
@@ -32,6 +33,21 @@ pub fn failed_checks(l: Language, outlook: &Outlook, cib: &xml::Document) -> Vec
         effects.extend(texts.map(|text| Effect { text, is_loss: true }));
     }
     effects
+}
+
+/// A warning for each of these deleted services that the cluster would not stop.
+pub fn abandoned(l: Language, outlook: &Outlook, deleted: &[String]) -> Vec<Effect> {
+    let stops =
+        |id: &String| outlook.found.changes.iter().any(|it| it.resource == *id && it.kind == Kind::Stop);
+    let warning = |id: &String| {
+        let text = say!(
+            l,
+            "{id} is deleted, but keeps running outside the cluster's control. Disable it first to stop it.",
+            "{id} se elimina, pero sigue en ejecución fuera del control del clúster. Deshabilítelo antes para detenerlo."
+        );
+        Effect { text, is_loss: true }
+    };
+    deleted.iter().filter(|id| !stops(id)).map(warning).collect()
 }
 
 /// The note of a preview that starts checks of a virtual IP, whose results cannot be known before.
@@ -96,6 +112,18 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
             add(format!("{}.", change.text(l)), true);
             continue;
         }
+        if change.kind == Kind::Stop
+            && change.obstacle.as_ref().is_some_and(|it| it.kind == ReasonKind::Removed)
+        {
+            let id = &change.resource;
+            let nodes = l.list(&change.from);
+            add(
+                say!(l, "{id} stops on {nodes} and is deleted.", "{id} se detiene en {nodes} y se elimina."),
+                true,
+            );
+            continue;
+        }
+
         let reason = change.obstacle.as_ref().map(|reason| format!(": {}", reason.kind.text(l)));
         let is_loss = change.to.is_empty() && !change.from.is_empty() && change.kind != Kind::Demote;
         add(format!("{}{}.", change.text(l), reason.unwrap_or_default()), is_loss);
@@ -153,7 +181,7 @@ impl Translate for Change {
 #[cfg(test)]
 mod tests {
     use simulate::what_if::{Prediction, Scenario};
-    use simulate::why::{Reason, ReasonKind};
+    use simulate::why::Reason;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use snapshot::{Code, Snapshot};
 
-use crate::components::{act_on, pill};
+use crate::components::{act_on, pill, warning};
 use crate::language::say;
 use crate::phrases::Tone;
 use crate::{
@@ -113,11 +113,14 @@ fn outcome(flash: &Flash, view: &View, viewer: &Viewer) -> Markup {
                 code { (flash.command) }
                 @match flash.text.lines().count() {
                     0 => {}
-                    1 => { br; (flash.text) }
+                    1 if !flash.is_transcript => { br; (flash.text) }
                     _ => details { summary { (l.say("Output", "Salida")) } pre { (flash.text) } },
                 }
             }
             @if let Some((action, object)) = &flash.next { (act_on(viewer, view, action, object)) }
+        }
+        @if !flash.warnings.is_empty() {
+            div.notice.warn role="status" { div { @for text in &flash.warnings { (warning(l, text)) } } }
         }
     }
 }
@@ -170,7 +173,7 @@ fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
             a.soft href=(view.with(&[("lang", other.code())])) hreflang=(other.code()) lang=(other.code()) {
                 (other.say("English", "Español"))
             }
-            form method="post" action="/logout" { button.plain { (l.say("Log out", "Cerrar sesión")) } }
+            form method="post" action="/logout" { button.plain { (l.say("Log out", "Salir")) } }
         }
     }
 }

@@ -8,6 +8,7 @@ pub mod actions;
 mod advice;
 mod components;
 mod effects;
+mod failures;
 mod form;
 mod graph;
 mod job;
@@ -27,7 +28,9 @@ mod tests;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
-pub use effects::{Effect, Plan, assumed_checks, effects, failed_check, failed_checks, pending_fencing};
+pub use effects::{
+    Effect, Plan, abandoned, assumed_checks, effects, failed_check, failed_checks, pending_fencing,
+};
 pub use form::Form;
 pub use graph::prepare_graph;
 pub use job::{Job, Progress};
@@ -35,9 +38,10 @@ pub use language::Language;
 pub use layout::{Sheet, document, live, login, view_alone};
 pub use panel::{Agent, Panel, Parameter};
 pub use permits::{Draft, Permit};
-pub use revisions::{Diff, Reversal, Revision, Revisions};
+pub use revisions::{CONTROLLER, Diff, Reversal, Revision, Revisions};
 use snapshot::Snapshot;
 use snapshot::history::EventLog;
+pub use translate::{WebReport, spanish_report};
 pub use view::{Filter, LIVE, View};
 use xml::Document;
 
@@ -193,6 +197,9 @@ pub struct Flash {
     pub is_good: bool,
     pub command: String,
     pub text: String,
+    /// The text is the progress of a procedure, which is outdated once that has ended.
+    pub is_transcript: bool,
+    pub warnings: Vec<String>,
     /// The action that usually follows, and its object.
     pub next: Option<(&'static actions::Action, String)>,
 }

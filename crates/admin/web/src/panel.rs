@@ -15,9 +15,9 @@ pub use parameters::{Agent, Parameter};
 use crate::actions::fields::{AGENT, ID, NAME, NODE, RESOURCE, VALUE};
 use crate::actions::resources::{INTERVAL, META, MOVE_KEEP, TIMEOUT};
 use crate::actions::{Action, Command, Field, Input, Override, PARAMETER_PREFIX, Sequel, Slot, Values, Work};
-use crate::components::act_named;
+use crate::components::{act_named, warning};
 use crate::language::say;
-use crate::{Effect, Filter, Form, Language, Plan, Running, View, Viewer};
+use crate::{Effect, Filter, Form, Language, Plan, Running, View, Viewer, failures};
 
 /// The most agents that are suggested for an unknown name.
 const SUGGESTIONS_MAX: usize = 12;
@@ -41,6 +41,8 @@ pub struct Panel {
     pub names: Vec<Parameter>,
     /// The [`Panel::fingerprint`] of the action's object when the form was rendered.
     pub seen: String,
+    /// The result of [`Panel::caution_for`].
+    pub caution: Option<String>,
     /// The warnings of a successful preview.
     pub warnings: Vec<String>,
     /// What a refused operation has reported after its first error, apart from further errors.
@@ -145,6 +147,7 @@ impl Panel {
             current,
             names: Vec::new(),
             seen: String::new(),
+            caution: None,
             warnings: Vec::new(),
             explanations: Vec::new(),
             plan: None,
@@ -189,6 +192,27 @@ impl Panel {
         (self.action.refusal?)(&self.values(running), language)
     }
 
+    /// What the action's own definition warns of in this cluster.
+    pub fn caution_for(&self, running: Option<&Running>, language: Language) -> Option<String> {
+        (self.action.caution?)(&self.values(running), language)
+    }
+
+    /// Begins the errors of an action with the failures that its resource has had since `begun_s`. The errors themselves
+    /// only state where the resource has ended up.
+    pub fn explain_with_failures(&mut self, running: Option<&Running>, begun_s: i64, language: Language) {
+        let Some(resource) = running.and_then(|running| running.snapshot.resource(self.about())) else {
+            return;
+        };
+        let Stage::Refused { text, .. } = &mut self.stage else { return };
+
+        let recent = failures::all(resource).filter(|(_, failure)| failure.at_s >= Some(begun_s));
+        let causes: Vec<String> =
+            recent.map(|(id, failure)| failures::describe(language, id, failure)).collect();
+        if !causes.is_empty() {
+            self.explanations.insert(0, std::mem::replace(text, causes.join("\n")));
+        }
+    }
+
     /// A hash of the action's object, which detects concurrent changes. Empty if there is no such object.
     pub fn fingerprint(&self, cib: &xml::Document) -> String {
         if !self.action.replaces_configuration {
@@ -213,7 +237,7 @@ impl Panel {
     }
 
     /// Sets the agent whose parameters the form shows. `name` is its full name.
-    pub fn set_agent(&mut self, name: &str, agent: Agent) {
+    pub fn set_agent(&mut self, name: &str, agent: Agent, running: Option<&Running>) {
         if self.action.creates() {
             self.form.set(AGENT.name, name);
         }
@@ -221,6 +245,14 @@ impl Panel {
             let (interval, timeout) = agent.basic_monitor().unwrap_or_default();
             self.form.set(INTERVAL.name, interval);
             self.form.set(TIMEOUT.name, timeout);
+
+            let field = format!("{PARAMETER_PREFIX}{}", parameters::HOST_LIST);
+            if let Some(running) =
+                running.filter(|_| self.action.is_for_fence_device() && !self.form.has(&field))
+            {
+                let cluster = scheduler::ClusterState::read(running.cib.clone(), &Default::default());
+                self.form.set(&field, &parameters::proposed_targets(&agent, &cluster).join(" "));
+            }
         }
         self.agent = Some(agent);
     }
@@ -342,6 +374,7 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
         section #panel .preview.wide[action.has_cards()] {
             h2 #panel-title { (action.title(l)) @if !panel.about().is_empty() && !action.creates() { ": " (panel.about()) } }
             @if !note.is_empty() { p { (note) } }
+            @if let Some(text) = &panel.caution { (warning(l, text)) }
             @if action.has_cards() { (fencing::render(panel, view, viewer, snapshot)) }
             form method="post" action="/manage/do" {
                 input type="hidden" name="do" value=(action.name);
@@ -412,7 +445,7 @@ fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
             }
             Stage::Ready { command, effects } => {
                 input type="hidden" name="looked" value=(command);
-                @for text in &panel.warnings { p.caution { strong { (l.say("Warning: ", "Aviso: ")) } (text) } }
+                @for text in &panel.warnings { (warning(l, text)) }
                 @if let Some(plan) = panel.plan.as_ref().filter(|plan| !plan.notes.is_empty()) {
                     ul.effects { @for note in &plan.notes { li { (note) } } }
                 }

@@ -9,6 +9,8 @@ use crate::components::zoned_time;
 use crate::language::say;
 use crate::{Effect, Language, phrases};
 
+/// The client name of the controller, whose own changes record the members and its version.
+pub const CONTROLLER: &str = "crmd";
 /// Unchanged lines that are shown around a change.
 const CONTEXT_LINES: usize = 3;
 /// The most lines of a diff that are shown.

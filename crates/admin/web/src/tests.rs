@@ -562,7 +562,7 @@ fn a_new_resource_gets_no_deep_monitors() {
         let basic = r#"{"name": "monitor", "depth": "0", "interval": "10s", "timeout": "30s"}"#;
         let agent = format!(r#"{{"actions": [{basic}, {{"name": "monitor", {second}}}]}}"#);
         let mut panel = Panel::new(find("create").unwrap(), Form::parse("id=web&agent=x"), Vec::new());
-        panel.set_agent("ocf:heartbeat:x", serde_json::from_str(&agent).unwrap());
+        panel.set_agent("ocf:heartbeat:x", serde_json::from_str(&agent).unwrap(), None);
         panel.action.command(&panel.form).unwrap().text()
     };
     let plain = "pcs resource create web ocf:heartbeat:x";
@@ -647,4 +647,69 @@ fn the_overview_reports_a_lost_quorum_once_with_its_remedy() {
     let page = document(&state, &View::Overview, &viewer(ALL), None, None);
     assert_eq!(page.to_lowercase().matches("no quorum").count(), 1, "{page}");
     assert!(page.contains("bring back "), "{page}");
+}
+
+/// The fence device `pdu`, with this list of nodes.
+fn fenced_by(nodes: &str) -> Arc<Running> {
+    let device = format!(
+        "<primitive id='pdu' class='stonith' type='fence_x'><instance_attributes id='i'>\
+         <nvpair id='l' name='pcmk_host_list' value='{nodes}'/></instance_attributes></primitive>"
+    );
+    let ClusterState::Running(running) = started_cluster(&device, "") else { panic!() };
+    running
+}
+
+#[test]
+fn a_new_device_is_proposed_for_the_nodes_that_have_none() {
+    let proposed = |fenced: &str, parameters: &[&str]| {
+        let parameters =
+            parameters.iter().map(|name| Parameter { name: name.to_string(), ..Parameter::default() });
+        let agent = Agent { parameters: parameters.collect(), ..Agent::default() };
+        let mut panel = Panel::new(find("protect-device").unwrap(), Form::default(), Vec::new());
+        panel.set_agent("fence_y", agent, Some(&fenced_by(fenced)));
+        panel.form.list("o_pcmk_host_list")
+    };
+    let bmc = ["plug", "port_as_ip"];
+    assert_eq!(proposed("other", &["plug"]), ["n1", "n2"]);
+    assert_eq!(proposed("n1", &bmc), ["n2"]);
+    assert!(proposed("other", &bmc).is_empty());
+}
+
+#[test]
+fn the_forms_that_add_a_node_warn_if_no_device_would_fence_it() {
+    let ClusterState::Running(unfenced) = running() else { panic!() };
+    for name in ["node-add", "vip-node-add"] {
+        let panel = Panel::new(find(name).unwrap(), Form::default(), Vec::new());
+        assert!(panel.caution_for(Some(&fenced_by("n1 n2")), Language::English).is_some(), "{name}");
+        assert_eq!(panel.caution_for(Some(&unfenced), Language::English), None, "{name}");
+    }
+}
+
+#[test]
+fn a_move_names_the_failure_that_prevents_it() {
+    let ClusterState::Running(running) = started_cluster(
+        "<primitive id='db' class='lsb' type='x'/>",
+        "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'>\
+         <transient_attributes id='2'><instance_attributes id='t'><nvpair id='f' name='fail-count-db#start_0' value='INFINITY'/>\
+         </instance_attributes></transient_attributes><lrm id='2'><lrm_resources><lrm_resource id='db' class='lsb' type='x'>\
+         <lrm_rsc_op id='db_last_failure_0' operation='start' operation_key='db_start_0' interval='0' call-id='5' rc-code='1' \
+         op-status='0' exit-reason='no licence' last-rc-change='900' transition-key='1:1:0:x' transition-magic='0:1;1:1:0:x'/>\
+         </lrm_resource></lrm_resources></lrm></node_state>",
+    ) else {
+        panic!()
+    };
+    const CAUSE: &str = "The start operation of db failed on n2: no licence.";
+    let to = |node: &str| {
+        Panel::new(find("move").unwrap(), Form::parse(&format!("resource=db&node={node}")), Vec::new())
+    };
+    assert!(to("n2").refusal(Some(&running), Language::English).unwrap().starts_with(CAUSE));
+    assert_eq!(to("n1").refusal(Some(&running), Language::English), None);
+
+    for (begun_s, expected) in [(900, CAUSE), (901, "elsewhere")] {
+        let mut panel = to("n2");
+        panel.stage =
+            Stage::Refused { command: String::new(), text: "elsewhere".into(), overrides: Vec::new() };
+        panel.explain_with_failures(Some(&running), begun_s, Language::English);
+        assert!(matches!(panel.stage, Stage::Refused { text, .. } if text == expected), "{begun_s}");
+    }
 }

@@ -1,4 +1,5 @@
-// Sets up fencing from the overview, on nodes for which only a device entered by hand is possible.
+// Sets up fencing from the overview, on nodes for which only a device entered by hand is possible. The second argument
+// is the password that the user types first. The right one is "good".
 
 import { apply, check, checkReadOnly, click, start, team } from "./browser.mjs";
 import { inspect } from "./inspect.mjs";
@@ -17,6 +18,12 @@ const { page } = await administrator();
 const panel = page.locator("section#panel");
 const card = (title) => panel.locator(".card").filter({ hasText: title });
 
+async function enterPassword(password) {
+  await panel.locator("[name=o_password]").fill(password);
+  await click(panel.locator("button[value=look]"));
+  await apply(page);
+}
+
 // The first click.
 await click(page.getByRole("link", { name: say("Fencing off", "Sin fencing") }));
 await card("IPMI").getByText(say("No BMC was found on nodo1", "No se ha encontrado un BMC en nodo1")).waitFor();
@@ -28,11 +35,20 @@ await inspect(page, `fencing-cards-${language}`, language === "en");
 const manual = card(say("Another device", "Otro dispositivo"));
 await manual.locator("[name=agent]").fill("fence_lab");
 await click(manual.getByRole("button"));
-await click(panel.locator("button[value=look]"));
-await apply(page);
+await enterPassword(process.argv[3]);
+
+const devices = card(say("Configured devices", "Dispositivos configurados"));
+if (process.argv[3] !== "good") {
+  await devices.getByText(say("Test failed", "Prueba fallida")).waitFor();
+  check((await devices.innerText()).includes("nodo1.example.com, nodo2"), await devices.innerText());
+  check((await panel.locator("button[value=go]").count()) === 0, "a device that has failed is offered");
+  await inspect(page, `fencing-failed-${language}`);
+  await click(devices.getByRole("link", { name: say("Edit power", "Editar power") }));
+  await enterPassword("good");
+}
 
 // The fifth.
-await card(say("Configured devices", "Dispositivos configurados")).getByText(say("Selected", "Seleccionado")).waitFor();
+await devices.getByText(say("Selected", "Seleccionado")).waitFor();
 await panel.getByText(say("a node that fails will be fenced", "se hará fencing del nodo que falle")).waitFor();
 await inspect(page, `fencing-ready-${language}`);
 await apply(page);

@@ -34,6 +34,11 @@ await address(to).waitFor();
 await inTwoClicks(card(page, to), say("Standby", "Poner en standby"), moves);
 await address(from).waitFor();
 await inTwoClicks(card(page, to), say("Unstandby", "Quitar de standby"), say(/^DB.* starts/, /^DB.* se inicia/));
+check(!(await page.locator("#told").textContent()).includes("not probed"), await page.locator("#told").textContent());
 await card(page, to).locator(".chip.ok").waitFor();
+
+const promoted = (node) => card(page, node).locator(".chip.ok").filter({ hasText: say(/DB\s*Promoted/, /DB\s*Promovido/) });
+await inTwoClicks(promoted(from), say("Move", "Mover"), say(`DB is promoted on ${to}`, `DB se promueve en ${to}`));
+await promoted(to).waitFor();
 await inspect(page, `overview-healthy-${language}`, language === "en");
 await leave();

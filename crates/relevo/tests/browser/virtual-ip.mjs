@@ -1,4 +1,5 @@
-// The page of a virtual IP that its check has moved twice, and whose check is now disabled. The second argument is a third host.
+// The page of a virtual IP that its check has moved twice, and whose check is now disabled. The second argument is a third host,
+// which no fence device lists.
 
 import { PASSWORD, apply, check, checkReadOnly, click, start, team } from "./browser.mjs";
 import { inspect } from "./inspect.mjs";
@@ -34,9 +35,13 @@ await apply(page);
 await nodes.getByText(say("Healthy", "Sano"), { exact: true }).nth(1).waitFor();
 
 await click(nodes.getByRole("link", { name: say("Add a node", "Añadir un nodo") }));
+await page.locator("#panel .caution").getByText(say("no fence device covers", "ningún dispositivo cubre")).waitFor();
 await page.fill("[name=host]", process.argv[3]);
 await page.fill("[name=password]", PASSWORD);
+await inspect(page, `vip-node-add-${language}`);
 await apply(page);
+await page.locator("#told .caution").getByText(say("nodo3.example.com cannot be fenced", "el fencing de nodo3")).waitFor();
+check(!(await page.locator("#told").innerText()).includes("Waiting"), "the result shows outdated progress");
 await third.getByText(say("Healthy", "Sano"), { exact: true }).waitFor();
 await inspect(page, `vip-${language}`, language === "en");
 

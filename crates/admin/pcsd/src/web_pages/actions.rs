@@ -21,7 +21,7 @@ use crate::auth::user::User;
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted};
 use crate::state::{App, AppState};
-use crate::web_pages::context::{read, set_flash, viewer_of};
+use crate::web_pages::context::{language, read, set_flash, viewer_of};
 use crate::web_pages::form_data;
 use crate::web_pages::jobs::{Ended, QUICK};
 use crate::web_pages::live_state::Observed;
@@ -102,6 +102,7 @@ pub async fn prepare(
     mut panel: Panel,
 ) -> Panel {
     panel.seen = now(shown, &panel);
+    panel.caution = panel.caution_for(running(shown), language);
     form_data::load(shared, user, shown, &mut panel).await;
     if !panel.has_been_asked() || matches!(panel.stage, Stage::NoAgent { .. }) {
         return panel;
@@ -124,7 +125,7 @@ pub async fn prepare(
         return panel;
     }
     if !outcome.is_success() {
-        refuse(&mut panel, command, &outcome);
+        refuse(&mut panel, command, &outcome, language);
         return panel;
     }
     if let Err(error) = show_preview(&mut panel, command, &request, outcome.result) {
@@ -138,7 +139,7 @@ pub async fn prepare(
         let warnings = outcome.reports.iter().filter(|report| {
             report.severity == Severity::Warning && report.code != Code::AgentSelfValidationAutoOnWithWarnings
         });
-        panel.warnings = warnings.map(|report| short(&report.text)).collect();
+        panel.warnings = warnings.map(|report| short(report.text_in(language))).collect();
     }
     panel
 }
@@ -179,7 +180,7 @@ fn show_preview(
 }
 
 /// Shows the errors of an operation in its form, with the overrides to offer.
-fn refuse(panel: &mut Panel, command: String, outcome: &Outcome) {
+fn refuse(panel: &mut Panel, command: String, outcome: &Outcome, language: Language) {
     let given = Override::given(&panel.form);
     let needed = outcome.reports.iter().filter_map(|report| report.flag).map(|flag| match flag {
         ForceFlag::Force | ForceFlag::Confirm => Override::Force,
@@ -196,13 +197,14 @@ fn refuse(panel: &mut Panel, command: String, outcome: &Outcome) {
     // The reports before the first error only describe the progress.
     let from_first_error = outcome.reports.iter().skip_while(|report| !report.is_error());
     let (errors, others): (Vec<_>, Vec<_>) = from_first_error.partition(|report| report.is_error());
-    let errors: Vec<&str> = errors.iter().map(|report| report.text.as_str()).collect();
+    let errors: Vec<&str> = errors.iter().map(|report| report.text_in(language)).collect();
     let text = if errors.is_empty() || outcome.abort_reason().is_some() {
         outcome.reasons()
     } else {
         errors.join("\n")
     };
-    panel.explanations = others.iter().take(EXPLANATIONS_MAX).map(|report| short(&report.text)).collect();
+    panel.explanations =
+        others.iter().take(EXPLANATIONS_MAX).map(|report| short(report.text_in(language))).collect();
     panel.stage = Stage::Refused { command, text: short(&text), overrides };
 }
 
@@ -354,6 +356,24 @@ fn concerned(shown: &Observed, panel: &Panel, operation: &Operation) -> (Vec<Str
     (if is_for_all { members.clone() } else { panel.nodes() }, members)
 }
 
+fn success(ended: &Ended, running: Option<&Running>, language: Language) -> Flash {
+    let (warnings, others): (Vec<_>, Vec<_>) =
+        ended.outcome.reports.iter().partition(|report| report.severity == Severity::Warning);
+    let lines: Vec<String> = others.iter().map(|report| report.line()).collect();
+    Flash {
+        is_good: true,
+        command: ended.command.clone(),
+        text: short(&lines.join("\n")),
+        is_transcript: ended.panel.operation(running).is_some_and(|operation| operation.is_stepwise()),
+        warnings: warnings
+            .iter()
+            .take(EXPLANATIONS_MAX)
+            .map(|report| short(report.text_in(language)))
+            .collect(),
+        next: ended.panel.next_action(),
+    }
+}
+
 /// The result of a job: its original view with a success message, or its form with the errors.
 pub async fn result(
     shared: &Arc<AppState>,
@@ -363,17 +383,16 @@ pub async fn result(
     ended: Ended,
 ) -> Response {
     if ended.outcome.is_success() {
-        let text = short(&ended.outcome.output());
-        set_flash(
-            shared,
-            headers,
-            Flash { is_good: true, command: ended.command, text, next: ended.panel.next_action() },
-        );
+        set_flash(shared, headers, success(&ended, running(shown), language(headers)));
         return Redirect::to(&ended.panel.next_address(&ended.view)).into_response();
     }
+
+    // The cached state may not have the failure yet.
+    let shown = &read(&shown.here, user).await;
     let viewer = viewer_of(shared, user, headers, shown, &ended.view).await;
     let mut panel = prepare(shared, user, shown, viewer.language, ended.panel).await;
-    refuse(&mut panel, ended.command, &ended.outcome);
+    refuse(&mut panel, ended.command, &ended.outcome, viewer.language);
+    panel.explain_with_failures(running(shown), ended.begun_s, viewer.language);
     Html(web::document(&shown.scene, &ended.view, &viewer, Some(Sheet::Action(&panel)), None)).into_response()
 }
 
@@ -395,7 +414,7 @@ mod tests {
         let outcome =
             Outcome { end: End::Fail, reports: reports.iter().map(message).collect(), result: Value::Null };
         let mut panel = Panel::new(&web::actions::resources::DELETE, Form::parse(form), Vec::new());
-        refuse(&mut panel, "pcs x".into(), &outcome);
+        refuse(&mut panel, "pcs x".into(), &outcome, Language::Spanish);
         let Stage::Refused { text, overrides, .. } = panel.stage else { panic!() };
         (text, overrides)
     }
@@ -422,5 +441,21 @@ mod tests {
             [Override::Force, Override::SkipOffline]
         );
         assert_eq!(refusal("force=1", &[Report::forceable(text)]).1, []);
+    }
+
+    #[test]
+    fn the_refusals_that_protect_services_are_translated() {
+        use admin::checkpoint::CheckpointReport;
+
+        let name = || "n3".to_string();
+        for report in [
+            Report::new(CheckpointReport::OtherMembers { nodes: name() }),
+            Report::new(CheckpointReport::UnorderedStops { ids: name() }),
+            Report::new(CheckpointReport::Halfway { number: name() }),
+            Report::new(admin::resource::forecast::ForecastReport::FencingPending { nodes: name() }),
+        ] {
+            let (text, _) = refusal("", std::slice::from_ref(&report));
+            assert!(text.contains("n3") && text != report.to_string(), "{text}");
+        }
     }
 }

@@ -83,7 +83,11 @@ where
     match done {
         _ if is_page => {
             let text = done.as_ref().map_or_else(String::clone, on_one_line);
-            set_flash(&shared, &headers, Flash { is_good: done.is_ok(), command: what, text, next: None });
+            set_flash(
+                &shared,
+                &headers,
+                Flash { is_good: done.is_ok(), command: what, text, ..Flash::default() },
+            );
             Redirect::to(&web::View::Clusters.address()).into_response()
         }
         Ok(unstored) => unstored.to_string().into_response(),

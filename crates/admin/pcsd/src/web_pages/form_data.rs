@@ -48,7 +48,7 @@ async fn load_agent(shared: &AppState, user: &User, shown: &Observed, panel: &mu
         name = format!("fence_{name}");
     }
     match agent(shared, user, name, is_device).await {
-        Ok((name, agent)) => panel.set_agent(&name, agent),
+        Ok((name, agent)) => panel.set_agent(&name, agent, running(shown)),
         Err(reason) if panel.action.creates() || panel.parameters().is_empty() => {
             panel.stage = Stage::NoAgent { reason }
         }

@@ -8,6 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use admin::store::Purpose;
 use admin::{Paths, checkpoint};
 use event_log::{Entry, Event, Formatter};
 use web::{Diff, LIVE, Revision, Revisions};
@@ -33,6 +34,28 @@ struct Writer {
 struct Write {
     writer: Writer,
     at_s: i64,
+}
+
+impl Write {
+    fn is_by_controller(&self) -> bool {
+        self.writer.client == web::CONTROLLER
+    }
+
+    fn has_purpose(&self, purpose: Purpose) -> bool {
+        Purpose::of_client(&self.writer.client) == Some(purpose)
+    }
+
+    /// Whether `next`, the write right after this one, belongs to the same change of the cluster's nodes. The controller
+    /// records such a change, whichever command has asked for it.
+    fn shares_node_change(&self, next: &Write) -> bool {
+        let pause_s = (next.at_s - self.at_s).abs();
+        match (self.is_by_controller(), next.is_by_controller()) {
+            (true, true) => pause_s <= GUESSED_PAUSE_MAX_S,
+            (true, false) => pause_s <= COMMAND_PAUSE_MAX_S && next.has_purpose(Purpose::AfterNodeChange),
+            (false, true) => pause_s <= COMMAND_PAUSE_MAX_S && self.has_purpose(Purpose::BeforeNodeRemoval),
+            (false, false) => false,
+        }
+    }
 }
 
 /// A checkpoint or the current configuration.
@@ -122,6 +145,11 @@ impl<'a> History<'a> {
         }
     }
 
+    /// Whether this checkpoint was written in the middle of a command.
+    pub fn is_incomplete(&self, checkpoint: &str) -> bool {
+        self.versions.iter().any(|version| version.name == checkpoint && self.is_halfway(version))
+    }
+
     /// What restoring a checkpoint would revert.
     pub fn reverted_by(&self, checkpoint: &str) -> web::Reversal {
         let Some(target) = self.versions.iter().find(|version| version.name == checkpoint) else {
@@ -157,7 +185,14 @@ fn logged_write(entry: &Entry) -> Option<(u64, Write)> {
 fn halfway(writes: &BTreeMap<u64, Write>) -> Vec<Range<u64>> {
     let mut latest: HashMap<&Writer, (u64, i64)> = HashMap::new();
     let mut found = Vec::new();
-    for (&epoch, write) in writes {
+    for ((&epoch, write), (&next_epoch, next)) in writes.iter().zip(writes.iter().skip(1)) {
+        if write.shares_node_change(next) {
+            found.push(epoch..next_epoch);
+        }
+    }
+
+    // The controller's writes are no command, so they must not absorb the commands between them.
+    for (&epoch, write) in writes.iter().filter(|(_, write)| !write.is_by_controller()) {
         let limit_s =
             if write.writer.connection.is_some() { COMMAND_PAUSE_MAX_S } else { GUESSED_PAUSE_MAX_S };
         if let Some((earlier, earlier_s)) = latest.insert(&write.writer, (epoch, write.at_s))
@@ -212,7 +247,7 @@ mod tests {
 
     use super::*;
 
-    /// The writes to a CIB: the user, the connection if the event log has it, the time in seconds, and the resources afterwards.
+    /// The writes to a CIB: the user (and after a colon the client, unless that is pcs), the connection if the event log has it, the time in seconds, and the resources afterwards.
     type Writes<'a> = [(&'a str, Option<&'a str>, u64, &'a str)];
 
     /// Stores each write but the last as the checkpoint with the number of its epoch, which begins at 1.
@@ -222,10 +257,11 @@ mod tests {
         let mut log = Vec::new();
         let mut text = String::new();
         for (&(user, connection, at_s, ids), epoch) in writes.iter().zip(1..) {
+            let (user, client) = user.split_once(':').unwrap_or((user, "pcs"));
             let resources: String =
                 ids.split_whitespace().map(|id| format!("<primitive id='{id}'/>")).collect();
             text = format!(
-                "<cib epoch='{epoch}' update-user='{user}' update-client='pcs' update-origin='n1'><configuration>\
+                "<cib epoch='{epoch}' update-user='{user}' update-client='{client}' update-origin='n1'><configuration>\
                  <resources>{resources}</resources></configuration><status/></cib>"
             );
             let name = if epoch == writes.len() { "cib.xml".into() } else { format!("cib-{epoch}.raw") };
@@ -236,7 +272,7 @@ mod tests {
 
             if let Some(connection) = connection {
                 let line = format!(
-                    r#"{{"at_ms":{at_s}000,"event":"changed","id":"{epoch}","user":"{user}","client":"pcs","node":"n1","changes":[],"connection":"{connection}"}}"#
+                    r#"{{"at_ms":{at_s}000,"event":"changed","id":"{epoch}","user":"{user}","client":"{client}","node":"n1","changes":[],"connection":"{connection}"}}"#
                 );
                 log.push(Entry::read(&line).unwrap());
             }
@@ -295,6 +331,10 @@ mod tests {
             assert_eq!(rows(&reversal.steps), rows(&history.page(0).page[..2]));
             assert!(!reversal.is_halfway);
             assert!(history.reverted_by("2").is_halfway);
+            assert_eq!(
+                ["1", "2", "3", "4"].map(|name| history.is_incomplete(name)),
+                [false, true, true, false]
+            );
         });
     }
 
@@ -310,6 +350,39 @@ mod tests {
             for name in ["4", "9", "", "../cib"] {
                 assert!(diff(paths, live, [name, LIVE]).is_err(), "{name}");
             }
+        });
+    }
+
+    #[test]
+    fn commands_between_two_writes_of_the_controller_keep_their_steps() {
+        let writes = [
+            ("hacluster:crmd", None, 100, ""),
+            ("hacluster:crmd", None, 101, "a"),
+            ("ana", Some("c1"), 102, "a b"),
+            ("hacluster:crmd", None, 104, "a b c"),
+        ];
+        with_history(&writes, |history| {
+            let expected = ["hacluster 3: primitive c created", "ana 2: primitive b created", "hacluster"];
+            assert_eq!(rows(&history.page(0).page), expected);
+        });
+    }
+
+    #[test]
+    fn a_change_of_the_nodes_is_one_step_with_the_other_writes_of_its_command() {
+        let writes = [
+            ("root", Some("c1"), 100, ""),
+            ("hacluster:crmd", None, 200, "a"),
+            ("ana:web-ui node-change", Some("c2"), 240, "a b"),
+            ("eva:relevo vip node-removal", Some("c3"), 250, "a"),
+            ("hacluster:crmd", None, 290, ""),
+        ];
+        with_history(&writes, |history| {
+            let expected = [
+                "hacluster 3: primitive a removed, primitive b removed",
+                "ana 1: primitive a created, primitive b created",
+                "root",
+            ];
+            assert_eq!(rows(&history.page(0).page), expected);
         });
     }
 }

@@ -42,6 +42,7 @@ pub struct Ended {
     pub panel: Panel,
     pub view: View,
     pub command: String,
+    pub begun_s: i64,
     pub outcome: Outcome,
 }
 
@@ -141,6 +142,7 @@ impl Jobs {
             panel: kept.panel.clone(),
             view: kept.view.clone(),
             command: kept.job.command.clone(),
+            begun_s: kept.job.begun_s,
             outcome,
         };
         drop(table);

@@ -68,7 +68,8 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
         shared.log.info(&format!("'{}' from {}: permissions of {text}: {result}", user.name, peer.address));
         match done {
             Ok(saved) => {
-                let flash = Flash { is_good: true, command: text, text: on_one_line(&saved), next: None };
+                let flash =
+                    Flash { is_good: true, command: text, text: on_one_line(&saved), ..Flash::default() };
                 set_flash(&shared, &headers, flash);
                 // A user who can no longer see this list is redirected from there.
                 return Redirect::to(&View::Permissions.address()).into_response();

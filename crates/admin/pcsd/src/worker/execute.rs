@@ -24,6 +24,8 @@ use procedures::protect;
 use procedures::protect::survey::Survey;
 use serde_json::{Value, json};
 
+use super::fencing::warn_of_gap;
+use super::undo;
 use crate::node::local::CIB;
 
 /// How long to wait for nodes to start.
@@ -80,7 +82,8 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         Operation::TestNotification(id) => admin::notification::test(env, &id),
         Operation::MoveVirtualIp { id, node } => vip::move_to(env, &id, node.as_deref()).map(drop),
         Operation::RemoveVirtualIp(id) => vip::remove(env, &id),
-        Operation::RestoreCheckpoint(number) => admin::checkpoint::restore_checked(env, &number),
+        Operation::RestoreCheckpoint(number) => undo::restore(env, &number),
+        Operation::Undo(number) => undo::undo(env, &number),
         Operation::SilenceWarning(key) => admin::warnings::silence(env, &[key]),
         Operation::UnsilenceWarning(key) => admin::warnings::unsilence(env, &[key]),
         Operation::Local(operation) => return on_local_files(env, operation),
@@ -158,9 +161,12 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
         R::Manage => resource::manage(env, &resource::Manage { ids, with_monitors: false }),
         R::Unmanage => resource::unmanage(env, &resource::Manage { ids, with_monitors: false }),
         R::Restart => resource::restart(env, &resource::Restart { id, ..Default::default() }),
-        R::Move { node } => {
+        R::Move { node, promoted_only } => {
             resource::forecast::require_no_pending_fencing(&env.load()?)?;
-            resource::move_autoclean(env, &resource::MoveAutoclean { id, node, ..Default::default() })
+            resource::move_autoclean(
+                env,
+                &resource::MoveAutoclean { id, node, promoted_only, ..Default::default() },
+            )
         }
         R::MoveWithConstraint { node } => {
             resource::move_with_constraint(env, &resource::Move { id, node, ..Default::default() }).map(drop)
@@ -253,7 +259,9 @@ fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<
             cluster::add_node(
                 env,
                 &cluster::AddNode { node, startup: START_AND_ENABLE, ..Default::default() },
-            )
+            )?;
+            warn_of_gap(env);
+            Ok(())
         }
         N::Remove => cluster::remove_nodes(env, &names),
     }
@@ -391,7 +399,9 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
         C::AddVirtualIp(mut request) => {
             name_new_nodes(env, &mut request)?;
             let plan = vip::plan(env, &request)?;
-            vip::apply(env, &plan, vip::Detail::Brief)
+            vip::apply(env, &plan, vip::Detail::Brief)?;
+            warn_of_gap(env);
+            Ok(())
         }
         C::Protect(request) => {
             let proposal = protect::propose(env, &request)?;

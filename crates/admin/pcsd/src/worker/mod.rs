@@ -9,8 +9,10 @@
 pub mod client;
 mod entities;
 mod execute;
+mod fencing;
 mod preview;
 pub mod process;
 mod progress;
 pub mod protocol;
 mod status;
+mod undo;

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use admin::fence_lint;
 use admin::store::{MemoryStore, Store, StoreError};
-use admin::{Env, Error, reports, resource};
+use admin::{Env, Error, ForceFlag, reports, resource};
 use base::iso8601::Zone;
 use cib_model::nvset::{self, SetKind};
-use cib_model::resource::Resource;
+use cib_model::resource::{self as model, Resource};
 use cib_model::{status, vip};
 use operations::{NodeOperation, Operation, Preview, ResourceOperation};
 use pacemaker_client::Place;
@@ -15,13 +15,11 @@ use simulate::what_if::{self, Outlook, Scenario, Trial, live_quorum};
 use web::{Effect, Language};
 use xml::Document;
 
-use super::execute;
-use crate::web_pages::history::History;
+use super::{execute, undo};
 
 reports! {
     enum PreviewReport {
         FencingMisconfigured { finding: String } = Other("{finding}"),
-        HistoryUnreadable { reason: String } = Other("Unable to list the changes that would be reverted: {reason}"),
         SimulationFailed { reason: String } = Other("{reason}"),
     }
 }
@@ -75,7 +73,9 @@ fn changed<T>(
 pub(super) fn effects(env: &mut Env<'_>, subject: Preview, language: Language) -> Result<Vec<Effect>, Error> {
     let cib = snapshot::secrets::masked(env.load()?.into());
     let checkpoint = match &subject {
-        Preview::Operation(Operation::RestoreCheckpoint(number)) => Some(number.clone()),
+        Preview::Operation(Operation::RestoreCheckpoint(number) | Operation::Undo(number)) => {
+            Some(number.clone())
+        }
         _ => None,
     };
 
@@ -86,13 +86,14 @@ pub(super) fn effects(env: &mut Env<'_>, subject: Preview, language: Language) -
     effects.extend(web::effects(language, &outlook));
 
     if let Some(number) = checkpoint {
-        let unreadable = |reason| Error::failed(PreviewReport::HistoryUnreadable { reason });
-        let log = snapshot::log_files::entries().map_err(|error| unreadable(error.to_string()))?;
-        let live = env.load()?.into();
-        let reversal = History::read(env.paths, &live, &log).map_err(unreadable)?.reverted_by(&number);
-        if !new_checks(&live, &admin::checkpoint::read(env.paths, &number)?).is_empty() {
+        let live = env.load()?;
+        let old = admin::checkpoint::read(env.paths, &number)?;
+        effects.extend(web::abandoned(language, &outlook, &admin::checkpoint::deleted_services(&old, &live)));
+        if !new_checks(&live, &old).is_empty() {
             effects.push(web::assumed_checks(language));
         }
+
+        let reversal = undo::ask_history(env, |history| history.reverted_by(&number))?;
         effects.extend(reversal.effects(language, Zone::Local(sys::clock::utc_offset_s)));
     }
     Ok(effects)
@@ -136,19 +137,37 @@ fn simulate(env: &mut Env<'_>, subject: Preview) -> Result<Outlook, Error> {
     trial.finish_with_loss(scenario, live).map_err(failed)
 }
 
+/// A deletion first stops its resources, and the cluster may move others at both steps. Simulates the first step, and returns
+/// the configuration of `deleted` with the resulting status.
+fn stop_first(trial: &mut Trial, mut deleted: Document) -> Result<Document, Error> {
+    let mut disabled = trial.cib().clone();
+    let primitives = Resource::all(&disabled).filter(|it| it.is(model::Kind::Primitive));
+    let doomed: Vec<_> =
+        primitives.filter(|it| Resource::find(&deleted, it.id()).is_none()).map(Resource::node).collect();
+    nvset::set_meta_of_all(&mut disabled, doomed, "target-role", "Stopped");
+    trial.replace(disabled);
+    trial.settle(Default::default()).map_err(failed)?;
+
+    let status = |cib: &Document| cib.child(cib.root(), "status");
+    if let Some((target, source)) = status(&deleted).zip(status(trial.cib())) {
+        deleted.overwrite(target, trial.cib(), source);
+    }
+    Ok(deleted)
+}
+
 /// Operations that need a running cluster are replaced by changes with the same effect.
 fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(), Error> {
     let cib = match operation {
         Operation::Resource(id, ResourceOperation::CleanUp { .. } | ResourceOperation::Refresh { .. }) => {
             return trial.clean_up(Some(&id)).map_err(failed);
         }
-        Operation::Resource(id, ResourceOperation::Move { node }) => {
+        Operation::Resource(id, ResourceOperation::Move { node, promoted_only }) => {
             // In the trial, a pending fencing has succeeded already.
             resource::forecast::require_no_pending_fencing(&env.load()?)?;
             resource::simulate_move(
                 env,
                 trial.cib(),
-                &resource::MoveAutoclean { id, node, ..Default::default() },
+                &resource::MoveAutoclean { id, node, promoted_only, ..Default::default() },
             )?
         }
         Operation::Resource(id, ResourceOperation::Restart) => {
@@ -161,7 +180,12 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
             execute::drain(env, node.clone(), true)?;
             return apply(env, trial, Operation::Node(node, NodeOperation::Standby(true)));
         }
-        operation @ Operation::RestoreCheckpoint(_) => {
+        // On a copy of the CIB, the removal of a virtual IP changes nothing else.
+        operation @ (Operation::Resource(_, ResourceOperation::Delete) | Operation::RemoveVirtualIp(_)) => {
+            let deleted = changed(env, trial, |env| execute::run(env, operation))?;
+            if env.force.has(ForceFlag::Force) { deleted } else { stop_first(trial, deleted)? }
+        }
+        operation @ (Operation::RestoreCheckpoint(_) | Operation::Undo(_)) => {
             let mut restored = changed(env, trial, |env| execute::run(env, operation))?;
             assume_passing(&new_checks(trial.cib(), &restored), &mut restored);
             restored
@@ -210,7 +234,8 @@ mod tests {
         let node = || Some("n2".into());
         assert_eq!(web(ResourceOperation::MoveWithConstraint { node: node() }), Ok(vec![Kind::Move]));
         // Without stickiness it would move back to its preferred node.
-        let refusal = web(ResourceOperation::Move { node: node() }).unwrap_err().into_reports();
+        let refusal =
+            web(ResourceOperation::Move { node: node(), promoted_only: false }).unwrap_err().into_reports();
         assert_eq!(refusal[0].code(), admin::Code::ResourceMoveAutocleanSimulationFailure);
         assert_eq!(web(ResourceOperation::CleanUp { strict: false }), Ok(vec![]));
         assert_eq!(preview(Preview::NodeLoss("n1".into())), Ok(vec![Kind::Move]));
@@ -251,7 +276,9 @@ mod tests {
             effects(env, Preview::Operation(operation), Language::English)
         };
         let node = || Some("n2".to_string());
-        let move_vip = || Operation::Resource("vip".into(), ResourceOperation::Move { node: node() });
+        let move_vip = || {
+            Operation::Resource("vip".into(), ResourceOperation::Move { node: node(), promoted_only: false })
+        };
         let drain = || Operation::Node("n1".into(), NodeOperation::Drain);
 
         for operation in [&move_vip as &dyn Fn() -> Operation, &drain] {
@@ -323,5 +350,62 @@ mod tests {
         assert!(!Operation::Node("n1".into(), NodeOperation::Fence).changes_only_cib());
         let harmless = Operation::Cluster(ClusterOperation::CheckPcsd(Vec::new()));
         assert_eq!(preview(Preview::Operation(harmless)), Err(StoreError::NeedsCluster.into()));
+    }
+
+    /// A virtual IP with a check, in front of the service `hello`.
+    const VIRTUAL_IP: &str = include_str!("virtual-ip.xml");
+
+    fn with_virtual_ip(cib: &str) -> String {
+        let (resources, constraints) = VIRTUAL_IP.split_once("<constraints>").unwrap();
+        let with_resources =
+            cib.replace("<resources>", resources.trim_end().trim_end_matches("</resources>"));
+        with_resources.replace("</constraints>", constraints)
+    }
+
+    #[test]
+    fn a_virtual_ip_and_its_service_are_undone_together() {
+        let healthy = |text: &str| {
+            let mut cib = Document::parse(&with_virtual_ip(text)).unwrap();
+            assume_passing(&new_checks(&Document::parse(CIB).unwrap(), &cib), &mut cib);
+            cib.to_text()
+        };
+        assert_eq!(restore(CIB, &healthy(CIB)), Ok(()));
+
+        let other = "<primitive id='db' class='ocf' provider='pacemaker' type='Dummy'/></resources>";
+        let refusal = restore(CIB, &healthy(&CIB.replace("</resources>", other))).unwrap_err();
+        assert!(refusal.contains("hello, vip, db") && refusal.contains("Disable them first"), "{refusal}");
+    }
+
+    #[test]
+    fn the_removal_of_a_virtual_ip_is_previewed_with_all_its_parts() {
+        let mut cib = Document::parse(&with_virtual_ip(CIB)).unwrap();
+        assume_passing(&new_checks(&Document::parse(CIB).unwrap(), &cib), &mut cib);
+        let (paths, mut store, mut reports) = (Paths::default(), MemoryStore(cib), Vec::new());
+        let removal = Preview::of(Operation::RemoveVirtualIp("vip".into())).unwrap();
+
+        let outlook = simulate(&mut Env::new(&paths, &mut store, &mut reports), removal).unwrap();
+        let stops = outlook.found.changes.iter().filter(|it| it.kind == Kind::Stop);
+        let stopped: Vec<&str> = stops.map(|it| it.resource.as_str()).collect();
+        assert!(["vip", "vip-check", "vip-link"].iter().all(|id| stopped.contains(id)), "{stopped:?}");
+        assert!(!stopped.contains(&"hello"), "{stopped:?}");
+    }
+
+    #[test]
+    fn a_deletion_names_the_service_that_restarts_between_its_steps() {
+        // While `db` is disabled, `web` cannot run. Its constraint is deleted with `db`.
+        let text = CIB
+            .replace(
+                "</resources>",
+                "<primitive id='db' class='ocf' provider='pacemaker' type='Dummy'/></resources>",
+            )
+            .replace("</constraints>", "<rsc_order id='d' first='db' then='web'/></constraints>");
+        let (paths, mut store, mut reports) =
+            (Paths::default(), MemoryStore(Document::parse(&text).unwrap()), Vec::new());
+        let deletion = Preview::Operation(Operation::Resource("db".into(), ResourceOperation::Delete));
+
+        let effects =
+            effects(&mut Env::new(&paths, &mut store, &mut reports), deletion, Language::English).unwrap();
+        let texts: Vec<&str> = effects.iter().map(|it| it.text.as_str()).collect();
+        assert_eq!(texts, ["db stops on n2 and is deleted.", "web restarts on n1."]);
     }
 }

@@ -10,7 +10,7 @@ use pacemaker_client::Place;
 use serde_json::{Value, json};
 
 use super::protocol::{GROUPS_VARIABLE, Line, Message, OPTION, Request};
-use super::{execute, preview, progress, status};
+use super::{execute, fencing, preview, progress, status};
 use crate::auth::access;
 use crate::auth::user::User;
 use crate::monitoring::metrics;
@@ -31,6 +31,7 @@ pub(crate) fn message(report: &Report) -> Message {
         severity: report.severity,
         code: report.code(),
         text: report.to_string(),
+        spanish: web::spanish_report(report),
         flag: report.open_flag(),
         progress: progress::of(report),
         json: json!(report),
@@ -94,8 +95,7 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
             Ok(json!(preview::effects(&mut Env { force, is_strict: true, ..env }, subject, language)?))
         }
         Request::PlanProtection(request, language) => {
-            let proposal = procedures::protect::propose(&mut env, &request)?;
-            Ok(json!(web::panel::FencingOffer::new(language, &proposal)))
+            Ok(json!(fencing::offer(&mut env, &request, language)?))
         }
         Request::PlanVirtualIp(request) => {
             let plan = vip::plan(&mut Env { is_strict: true, ..env }, &request)?;

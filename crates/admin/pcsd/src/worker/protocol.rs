@@ -91,6 +91,8 @@ pub struct Message {
     pub severity: Severity,
     pub code: Code,
     pub text: String,
+    /// The translation of the text, if it has one.
+    pub spanish: Option<String>,
     /// The flag that would override this error.
     pub flag: Option<ForceFlag>,
     /// The nodes whose state this report changes.
@@ -102,6 +104,10 @@ pub struct Message {
 impl Message {
     pub fn is_error(&self) -> bool {
         self.severity == Severity::Error
+    }
+
+    pub fn text_in(&self, language: Language) -> &str {
+        self.spanish.as_ref().filter(|_| language == Language::Spanish).unwrap_or(&self.text)
     }
 
     /// The text and the option that overrides it. pcs-web-ui offers to force a request when it finds `--force`.

@@ -126,7 +126,7 @@ actions! {
         ("Undo", "Deshacer"),
         Privilege::Restore,
         &[Fixed("pcs config checkpoint restore"), Required(CHECKPOINT)],
-        |form| Operation::RestoreCheckpoint(form.text(CHECKPOINT)),
+        |form| Operation::Undo(form.text(CHECKPOINT)),
     )
     .given(&[CHECKPOINT])
     .replaces_configuration()

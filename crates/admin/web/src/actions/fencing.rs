@@ -2,12 +2,15 @@
 
 use operations::{ClusterOperation as C, NodeOperation as N, Operation, ResourceOperation as R};
 use privileges::Privilege;
+use scheduler::ClusterState;
 
 use super::Argument::{Fixed, Flag, List, Named, NamedOptional, Parameters, Required};
 use super::fields::{AGENT, ID, NODE, RESOURCE};
 use super::nodes::on_node;
 use super::resources::on_resource;
 use super::{Action, Field, Input, ParametersOf, Sequel, Values};
+use crate::Language;
+use crate::language::say;
 
 pub const LEVEL: &Field = &Field::new("level", ("Level", "Nivel")).preset("1");
 const DEVICES: &Field = &Field::new(
@@ -195,6 +198,33 @@ actions! {
     )
     .about(AGENT)
     .then(Sequel::Open(&PROTECT));
+
+    /// The step of [`PROTECT`] that corrects a device.
+    pub static PROTECT_EDIT: Action = Action::new(
+        "protect-edit",
+        ("Edit fence device", "Editar el dispositivo de fencing"),
+        Privilege::Configure,
+        &[Fixed("pcs stonith update"), Required(RESOURCE), Parameters(ParametersOf::Device)],
+        |form| on_resource(form, R::UpdateFenceDevice(form.parameters())),
+    )
+    .about(RESOURCE)
+    .then(Sequel::Open(&PROTECT));
+}
+
+/// The warning of a form that adds a node, if the fence devices know only the nodes that they list.
+pub(super) fn unfenced_new_node(form: &Values<'_>, l: Language) -> Option<String> {
+    let running = form.running.filter(|running| !running.snapshot.is_fencing_off)?;
+    let cluster = ClusterState::read(running.cib.clone(), &Default::default());
+
+    // No list has the empty name, so it stands for any new host.
+    if status::can_be_fenced(&cluster, "") {
+        return None;
+    }
+    Some(say!(
+        l,
+        "Fencing is enabled, and no fence device covers a new node unless it lists that node. Add the node to a device, or its resources cannot be recovered when it fails.",
+        "El fencing está habilitado, y ningún dispositivo cubre un nodo nuevo que no figure en su lista. Añada el nodo a un dispositivo, o sus recursos no se podrán recuperar cuando falle."
+    ))
 }
 
 fn create_device(form: &Values<'_>) -> Operation {

@@ -4,6 +4,7 @@ use operations::{ClusterOperation as C, NodeOperation as N, Operation, Preview};
 use privileges::Privilege;
 
 use super::Argument::{Fixed, List, NamedOptional, Required, Setting};
+use super::fencing::unfenced_new_node;
 use super::fields::{ADDRESS, NAME, NODE, NODES, VALUE};
 use super::{Action, Sequel, Values};
 
@@ -122,7 +123,8 @@ actions! {
         ],
         |form| Operation::Node(form.text(NAME), N::Add { address: form.optional(ADDRESS) }),
     )
-    .logs_in_to(NAME);
+    .logs_in_to(NAME)
+    .warns_if(unfenced_new_node);
 
     pub static NODE_REMOVE: Action = Action::new(
         "node-remove",

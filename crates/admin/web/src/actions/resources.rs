@@ -1,12 +1,15 @@
 //! The actions on resources, their operations and their groups.
 
+use base::Role;
 use operations::{Operation, ResourceOperation as R};
 use privileges::Privilege;
 
 use super::Argument::{Fixed, IfFilled, List, Named, NamedOptional, Optional, Parameters, Required, Setting};
 use super::fields::{AGENT, ID, NAME, NODE, RESOURCE, VALUE};
-use super::virtual_ip::{VIP_MOVE, VIP_REMOVE, VIP_UPDATE, unhealthy_targets};
+use super::virtual_ip::{self, VIP_MOVE, VIP_REMOVE, VIP_UPDATE};
 use super::{Action, Field, Input, ParametersOf, Sequel, Values};
+use crate::language::say;
+use crate::{Language, failed_check, failures};
 
 pub const GROUP: &Field =
     &Field::new("group", ("Group (existing or new)", "Grupo (existente o nuevo)")).input(Input::Group);
@@ -37,11 +40,21 @@ actions! {
         ("Move", "Mover"),
         Privilege::Configure,
         &[Fixed("pcs resource move"), Required(RESOURCE), Optional(NODE)],
-        |form| on_resource(form, R::Move { node: form.optional(NODE) }),
+        |form| on_resource(form, R::Move { node: form.optional(NODE), promoted_only: false }),
     )
     .about(RESOURCE)
     .for_virtual_ip(&VIP_MOVE)
-    .refused_if(unhealthy_targets);
+    .refused_if(unfit_targets);
+
+    pub static MOVE_PROMOTED: Action = Action::new(
+        "move-promoted",
+        ("Move the promoted role", "Mover el rol promovido"),
+        Privilege::Configure,
+        &[Fixed("pcs resource move"), Required(RESOURCE), Optional(NODE), Fixed("--promoted")],
+        |form| on_resource(form, R::Move { node: form.optional(NODE), promoted_only: true }),
+    )
+    .about(RESOURCE)
+    .refused_if(unfit_targets);
 
     pub static MOVE_KEEP: Action = Action::new(
         "move-keep",
@@ -379,4 +392,37 @@ actions! {
 
 pub(super) fn on_resource(form: &Values<'_>, operation: R) -> Operation {
     Operation::Resource(form.text(RESOURCE), operation)
+}
+
+/// Why a resource cannot be moved: on each node that it could go to, a check fails or the resource has failed.
+pub(super) fn unfit_targets(form: &Values<'_>, l: Language) -> Option<String> {
+    let snapshot = &form.running?.snapshot;
+    let resource = snapshot.resource(&form.text(RESOURCE))?;
+    let vip = virtual_ip::of_form(form);
+    let obstacle = |node: &str| {
+        let Some((id, failure)) = failures::barring(resource, node) else {
+            return failed_check(l, vip.as_ref()?, node);
+        };
+        let cause = failures::describe(l, id, failure);
+        Some(say!(
+            l,
+            "{cause} Correct the cause and clean up the failure before you move it there.",
+            "{cause} Corrija la causa y limpie el fallo antes de moverlo allí."
+        ))
+    };
+    if let Some(node) = form.optional(NODE) {
+        return obstacle(&node);
+    }
+
+    // An unpromoted instance can take over the promoted role.
+    let holders: Vec<&str> = resource
+        .places
+        .iter()
+        .filter(|place| place.role != Role::Unpromoted)
+        .map(|place| place.node.as_str())
+        .collect();
+    let others =
+        snapshot.nodes.iter().filter(|node| node.state.is_usable() && !holders.contains(&node.name.as_str()));
+    let reasons: Vec<String> = others.map(|node| obstacle(&node.name)).collect::<Option<_>>()?;
+    if reasons.is_empty() { None } else { Some(reasons.join("\n")) }
 }

@@ -7,10 +7,12 @@ use snapshot::NodeKind;
 use vip::Request;
 
 use super::Argument::{Fixed, Named, NamedOptional, Optional, Required};
+use super::fencing::unfenced_new_node;
 use super::fields::{NODE, RESOURCE};
+use super::resources::unfit_targets;
 use super::{Action, Field, Input, Sequel, Values};
+use crate::Language;
 use crate::language::say;
-use crate::{Language, failed_check};
 
 pub const HOSTS: &Field = &Field::new("hosts", ("Hosts", "Equipos")).hint(
     "Their names or addresses, separated by spaces. Include this host.",
@@ -69,7 +71,7 @@ actions! {
         |form| Operation::MoveVirtualIp { id: form.text(RESOURCE), node: form.optional(NODE) },
     )
     .about(RESOURCE)
-    .refused_if(unhealthy_targets);
+    .refused_if(unfit_targets);
 
     pub static VIP_REMOVE: Action = Action::new(
         "vip-remove",
@@ -135,6 +137,7 @@ actions! {
     )
     .about(RESOURCE)
     .logs_in_to(HOST)
+    .warns_if(unfenced_new_node)
     .shown_as(|form| with_new_node(form).shown_command())
     .note(
         "Tries the checks on the host, and makes it a node of the cluster. A node that has been reinstalled is readmitted, and an outdated configuration of this cluster on it is erased. Stopped nodes are started.",
@@ -275,19 +278,4 @@ fn with_fields(form: &Values<'_>, old: Request) -> Request {
         prefer_delay: old.prefer_delay.filter(|_| form.has(PREFERRED_NODE)),
         ..old
     }
-}
-
-/// Why a virtual IP should not be moved: each node that it could go to is unhealthy.
-pub(super) fn unhealthy_targets(form: &Values<'_>, l: Language) -> Option<String> {
-    let vip = of_form(form)?;
-    if let Some(node) = form.optional(NODE) {
-        return failed_check(l, &vip, &node);
-    }
-
-    let snapshot = &form.running?.snapshot;
-    let places = &snapshot.resource(vip.leader.id())?.places;
-    let usable = snapshot.nodes.iter().filter(|node| node.state.is_usable());
-    let others = usable.filter(|node| places.iter().all(|place| place.node != node.name));
-    let reasons: Vec<String> = others.map(|node| failed_check(l, &vip, &node.name)).collect::<Option<_>>()?;
-    if reasons.is_empty() { None } else { Some(reasons.join("\n")) }
 }

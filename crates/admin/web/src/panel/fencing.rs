@@ -4,14 +4,15 @@ use maud::{Markup, html};
 use procedures::protect::{Choice, Method, Obstacle, Plan, Proposal, Refusal, Step};
 use serde::{Deserialize, Serialize};
 use snapshot::Snapshot;
+use status::protection::Verdict;
 
 use super::Panel;
-use crate::actions::fencing::{PROTECT, PROTECT_DEVICE, SBD_DISK, USE_WATCHDOG, WITNESS};
-use crate::actions::fields::{AGENT, ID};
+use crate::actions::fencing::{PROTECT, PROTECT_DEVICE, PROTECT_EDIT, SBD_DISK, USE_WATCHDOG, WITNESS};
+use crate::actions::fields::{AGENT, ID, RESOURCE};
 use crate::actions::{Action, Field};
-use crate::components::pill;
+use crate::components::{act_named, pill};
 use crate::language::say;
-use crate::phrases::{Tone, capitalized};
+use crate::phrases::Tone;
 use crate::translate::Translate;
 use crate::{Effect, Language, View, Viewer, views};
 
@@ -52,6 +53,9 @@ struct Card {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum Readiness {
     Chosen,
+    /// The cluster is still starting a device, which tests it.
+    Testing,
+    Failed,
     Possible,
     Incomplete,
     Impossible,
@@ -63,6 +67,8 @@ enum Control {
     None,
     /// The form of a fence device with this agent.
     Device(String),
+    /// The forms of the configured devices.
+    Edit,
     Watchdog,
     Witness,
     /// The path of a disk, with the shared disks that were found.
@@ -70,14 +76,17 @@ enum Control {
 }
 
 impl FencingOffer {
-    pub fn new(l: Language, proposal: &Proposal) -> FencingOffer {
+    /// `starting` are the devices that have not passed their test yet.
+    pub fn new(l: Language, proposal: &Proposal, starting: &[String]) -> FencingOffer {
         let configured =
             proposal.choices.iter().filter(|choice| choice.obstacle != Some(Obstacle::NoDevices));
-        let mut cards: Vec<Card> = configured.map(|choice| Card::new(l, choice, proposal)).collect();
+        let mut cards: Vec<Card> =
+            configured.map(|choice| Card::new(l, choice, proposal, starting)).collect();
         cards.sort_by_key(|card| card.readiness);
 
         let outcome = match &proposal.plan {
             Ok(plan) if plan.steps.is_empty() => FencingOutcome::AlreadySetUp,
+            Ok(plan) if plan.method == Method::Devices && !starting.is_empty() => FencingOutcome::Undecided,
             Ok(plan) => FencingOutcome::Ready {
                 effects: effects(l, proposal, plan),
                 steps: plan.steps.iter().map(ToString::to_string).collect(),
@@ -90,22 +99,30 @@ impl FencingOffer {
 }
 
 impl Card {
-    fn new(l: Language, choice: &Choice, proposal: &Proposal) -> Card {
+    fn new(l: Language, choice: &Choice, proposal: &Proposal, starting: &[String]) -> Card {
         let is_chosen = proposal.plan.as_ref().is_ok_and(|plan| plan.method == choice.method);
         let readiness = match &choice.obstacle {
+            None if choice.method == Method::Devices && !starting.is_empty() => Readiness::Testing,
             None if is_chosen => Readiness::Chosen,
             None => Readiness::Possible,
+            Some(Obstacle::Incomplete(Verdict::DeviceFailed { .. })) => Readiness::Failed,
             Some(Obstacle::Incomplete(_)) => Readiness::Incomplete,
             Some(_) if choice.is_possible() => Readiness::Incomplete,
             Some(_) => Readiness::Impossible,
         };
+        let mut obstacle = choice.obstacle.as_ref().map(|obstacle| obstacle_text(l, obstacle));
+        if readiness == Readiness::Testing {
+            let ids = l.list(starting);
+            obstacle = Some(say!(l, "no answer from {ids} yet", "aún no hay respuesta de {ids}"));
+        }
+
         let (title, description) = method_texts(l, choice.method);
         Card {
             title: title.into(),
             description: description.into(),
             readiness,
-            obstacle: choice.obstacle.as_ref().map(|obstacle| obstacle_text(l, obstacle)),
-            control: if is_chosen { Control::None } else { control(choice, proposal) },
+            obstacle,
+            control: if readiness == Readiness::Chosen { Control::None } else { control(choice, proposal) },
         }
     }
 }
@@ -114,6 +131,7 @@ fn control(choice: &Choice, proposal: &Proposal) -> Control {
     use Obstacle as O;
     let platform_agent = proposal.nodes.first().and_then(|(_, survey)| survey.platform.fence_agent());
     match (choice.method, &choice.obstacle) {
+        (Method::Devices, _) => Control::Edit,
         (Method::Bmc, Some(O::NeedsCredentials)) => Control::Device(IPMI_AGENT.into()),
         (Method::Platform, Some(O::NeedsCredentials)) => {
             platform_agent.map_or(Control::None, |(agent, _)| Control::Device(agent.into()))
@@ -166,100 +184,19 @@ fn method_texts(l: Language, method: Method) -> (&'static str, &'static str) {
     }
 }
 
-/// Unlike its text in `relevo protect`, this names no options.
+/// The text of `relevo protect`, unless that names options, for which a card has controls.
 fn obstacle_text(l: Language, obstacle: &Obstacle) -> String {
     use Obstacle as O;
-    let nodes = match obstacle {
-        O::NoBmc(nodes) | O::NoWatchdog(nodes) | O::NotInstalled { nodes, .. } => l.list(nodes),
-        O::DiskMissing { nodes, .. } | O::DiskInUse { nodes, .. } => l.list(nodes),
-        _ => String::new(),
-    };
     match obstacle {
-        O::NoDevices => say!(l, "There are none.", "No hay ninguno."),
-        O::Incomplete(verdict) => format!("{}.", capitalized(&verdict.text(l))),
-        O::NoBmc(_) => say!(l, "No BMC was found on {nodes}.", "No se ha encontrado un BMC en {nodes}."),
-        O::NoPlatform => say!(
-            l,
-            "The nodes are not virtual machines of one known platform.",
-            "Los nodos no son máquinas virtuales de una misma plataforma conocida."
-        ),
-        O::NeedsCredentials => {
-            say!(l, "It needs an address and credentials.", "Necesita una dirección y credenciales.")
+        _ if l == Language::Spanish => obstacle.spanish(),
+        O::NeedsWitness => {
+            "two nodes need a third vote from another host, to which this node is authenticated".into()
         }
-        O::NoWatchdog(_) => say!(
-            l,
-            "There is no watchdog on {nodes}. Load its driver, or else softdog.",
-            "No hay watchdog en {nodes}. Cargue su controlador o, si no, softdog."
-        ),
-        O::NotInstalled { package, .. } => {
-            say!(l, "Install {package} on {nodes}.", "Instale {package} en {nodes}.")
-        }
-        O::RemoteNodes => say!(
-            l,
-            "Remote nodes need SBD of their own, which must be set up by hand.",
-            "Los nodos remotos necesitan su propio SBD, que hay que configurar a mano."
-        ),
-        O::NeedsWitness => say!(
-            l,
-            "Two nodes need a third vote from another host, to which this node is authenticated.",
-            "Dos nodos necesitan un tercer voto de otro equipo, en el que este nodo esté autenticado."
-        ),
-        O::WitnessIsNode(name) => say!(
-            l,
-            "{name} is a node of this cluster, and a witness must be another host.",
-            "{name} es un nodo de este clúster, y el testigo debe ser otro equipo."
-        ),
-        O::OddNodes(count) => say!(
-            l,
-            "A witness would make {count} nodes less available.",
-            "Un testigo reduciría la disponibilidad de {count} nodos."
-        ),
-        O::PreparedDisks(disks) => {
-            let disks = l.list(disks);
-            say!(l, "The SBD settings already name {disks}.", "La configuración de SBD ya indica {disks}.")
-        }
-        O::OtherWitness(host) => say!(
-            l,
-            "The cluster already has a quorum device, on {host}.",
-            "El clúster ya tiene un dispositivo de quórum, en {host}."
-        ),
-        O::NeedsDisk(found) if found.is_empty() => {
-            say!(
-                l,
-                "No disk was found that all nodes see.",
-                "No se ha encontrado un disco que vean todos los nodos."
-            )
-        }
-        O::NeedsDisk(_) => say!(
-            l,
-            "Choose a disk that all nodes see. A blank one is formatted.",
-            "Elija un disco que vean todos los nodos. Si está vacío, se formatea."
-        ),
-        O::DiskMissing { path, .. } => say!(
-            l,
-            "{path} is not a readable block device on {nodes}.",
-            "{path} no es un dispositivo de bloques legible en {nodes}."
-        ),
-        O::DiskInUse { path, .. } => {
-            say!(l, "{path} is in use on {nodes}.", "{path} está en uso en {nodes}.")
-        }
-        O::DiskHasData(path) => say!(
-            l,
-            "{path} holds data. If it is not needed, erase the first MiB of the disk.",
-            "{path} contiene datos. Si no los necesita, borre el primer MiB del disco."
-        ),
-        O::DiskDiffers(path) => {
-            say!(
-                l,
-                "{path} is not the same disk on all nodes.",
-                "{path} no es el mismo disco en todos los nodos."
-            )
-        }
-        O::OtherSbd => say!(
-            l,
-            "SBD is already enabled in another way. Disable it first.",
-            "SBD ya está habilitado de otra forma. Deshabilítelo antes."
-        ),
+        O::OddNodes(count) => format!("a witness would make {count} nodes less available"),
+        O::PreparedDisks(disks) => format!("the SBD settings already name {}", l.list(disks)),
+        O::NeedsDisk(found) if found.is_empty() => "no disk was found that all nodes see".into(),
+        O::NeedsDisk(_) => "choose a disk that all nodes see; a blank one is formatted".into(),
+        _ => obstacle.to_string(),
     }
 }
 
@@ -317,7 +254,7 @@ fn spanish_risk(plan: &Plan) -> String {
 /// The cards. That for a device entered by hand is shown even if the nodes could not be inspected.
 pub(super) fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Snapshot>) -> Markup {
     let l = viewer.language;
-    let cards = Cards { panel, view, viewer, device_id: free_device_id(snapshot) };
+    let cards = Cards { panel, view, viewer, snapshot, device_id: free_device_id(snapshot) };
     let all = panel.fencing.iter().flat_map(|offer| &offer.cards);
     let (usable, impossible): (Vec<_>, Vec<_>) =
         all.partition(|card| card.readiness != Readiness::Impossible);
@@ -355,6 +292,7 @@ struct Cards<'a> {
     panel: &'a Panel,
     view: &'a View,
     viewer: &'a Viewer,
+    snapshot: Option<&'a Snapshot>,
     /// The name that is proposed for a new device.
     device_id: String,
 }
@@ -364,6 +302,8 @@ impl Cards<'_> {
         let l = self.viewer.language;
         let (tone, state) = match card.readiness {
             Readiness::Chosen => (Tone::Good, l.say("Selected", "Seleccionado")),
+            Readiness::Testing => (Tone::Busy, l.say("Being tested", "En prueba")),
+            Readiness::Failed => (Tone::Bad, l.say("Test failed", "Prueba fallida")),
             Readiness::Possible => (Tone::Good, l.say("Possible", "Posible")),
             Readiness::Incomplete => (Tone::Busy, l.say("Needs more", "Falta algo")),
             Readiness::Impossible => (Tone::Quiet, l.say("Not possible", "No es posible")),
@@ -375,15 +315,29 @@ impl Cards<'_> {
             li.card.chosen[card.readiness == Readiness::Chosen].impossible[card.readiness == Readiness::Impossible] {
                 h3 { (card.title) " " (pill(tone, state)) }
                 p { (card.description) }
-                @if let Some(obstacle) = &card.obstacle { p.obstacle { (obstacle) } }
+                // The text may begin with the name of a host, so it is not made into a sentence of its own.
+                @if let Some(obstacle) = &card.obstacle { p.obstacle { b { (l.say("Reason: ", "Motivo: ")) } (obstacle) "." } }
                 @match &card.control {
                     Control::None => {}
                     Control::Device(agent) => (self.form(&PROTECT_DEVICE, choose, html! { (hidden(ID, &self.device_id)) (hidden(AGENT, agent)) })),
+                    Control::Edit => div.acts { (self.edit_buttons()) },
                     Control::Watchdog => (self.form(&PROTECT, choose, hidden(USE_WATCHDOG, "yes"))),
                     Control::Witness => (self.form(&PROTECT, choose, self.input(WITNESS, &[]))),
                     Control::Disk(found) => (self.form(&PROTECT, choose, self.input(SBD_DISK, found))),
                 }
             }
+        }
+    }
+
+    fn edit_buttons(&self) -> Markup {
+        let Cards { view, viewer, .. } = *self;
+        let l = viewer.language;
+        let resources = self.snapshot.into_iter().flat_map(Snapshot::primitives);
+        html! {
+            @for id in resources.filter(|(one, _)| one.is_fence_device).map(|(one, _)| &one.id) {
+                (act_named(viewer, view, &PROTECT_EDIT, &[(RESOURCE, id)], &say!(l, "Edit {id}", "Editar {id}")))
+            }
+            (act_named(viewer, view, &PROTECT, &[], l.say("Refresh", "Actualizar")))
         }
     }
 
@@ -426,7 +380,7 @@ mod tests {
         let proposal =
             Proposal { nodes: Vec::new(), protection: None, choices, plan: Err(Refusal::NothingPossible) };
 
-        let offer = FencingOffer::new(Language::English, &proposal);
+        let offer = FencingOffer::new(Language::English, &proposal, &[]);
         let cards: Vec<_> =
             offer.cards.iter().map(|card| format!("{:?} {:?}", card.readiness, card.control)).collect();
         assert_eq!(
@@ -439,5 +393,38 @@ mod tests {
             ]
         );
         assert!(matches!(offer.outcome, FencingOutcome::Undecided));
+    }
+
+    fn devices(obstacle: Option<Obstacle>, starting: &[String]) -> FencingOffer {
+        let plan = match obstacle.clone() {
+            Some(obstacle) => {
+                Err(Refusal::Obstructed { method: Method::Devices, obstacle, commands: Vec::new() })
+            }
+            None => Ok(Plan { method: Method::Devices, steps: vec![Step::WaitForAll], timeouts: None }),
+        };
+        let choices = vec![Choice { method: Method::Devices, obstacle }];
+        let proposal = Proposal { nodes: Vec::new(), protection: None, choices, plan };
+        FencingOffer::new(Language::English, &proposal, starting)
+    }
+
+    #[test]
+    fn a_device_is_ready_only_after_its_test() {
+        assert!(matches!(devices(None, &[]).outcome, FencingOutcome::Ready { .. }));
+
+        let failed = Verdict::DeviceFailed {
+            device: "power".into(),
+            nodes: vec!["n1".into()],
+            cause: "refused".into(),
+        };
+        let failed = devices(Some(Obstacle::Incomplete(failed)), &[]);
+        assert_eq!(failed.cards[0].obstacle.as_deref(), Some("n1 cannot be fenced: refused"));
+
+        for (offer, readiness) in
+            [(failed, Readiness::Failed), (devices(None, &["power".into()]), Readiness::Testing)]
+        {
+            assert!(matches!(offer.outcome, FencingOutcome::Undecided));
+            assert!(matches!(offer.cards[0].control, Control::Edit));
+            assert_eq!(offer.cards[0].readiness, readiness);
+        }
     }
 }

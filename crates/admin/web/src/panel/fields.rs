@@ -4,9 +4,9 @@ use maud::{Markup, html};
 use snapshot::{Collection, Resource, Snapshot};
 
 use super::{Panel, Parameter, choice};
-use crate::Language;
 use crate::actions::{Input, Slot};
 use crate::graph::subtree;
+use crate::{Language, failures};
 
 pub(super) fn input(l: Language, panel: &Panel, slot: Slot, snapshot: Option<&Snapshot>) -> Markup {
     let known = slot.field;
@@ -50,6 +50,8 @@ pub(super) fn input(l: Language, panel: &Panel, slot: Slot, snapshot: Option<&Sn
                     @for name in nodes() {
                         @if snapshot.is_some_and(|it| it.health.failed_check(panel.about(), name).is_some()) {
                             option value=(name) selected[name == given] { (name) (l.say(" (check fails)", " (la comprobación falla)")) }
+                        } @else if snapshot.and_then(|it| failures::barring(it.resource(panel.about())?, name)).is_some() {
+                            option value=(name) selected[name == given] { (name) (l.say(" (failed there)", " (falló allí)")) }
                         } @else { (option(name)) }
                     }
                 },

@@ -2,6 +2,7 @@
 
 use cib_model::properties::Property;
 use maud::{Markup, html};
+use scheduler::ClusterState;
 use serde::Deserialize;
 use snapshot::{NodeKind, Snapshot};
 
@@ -10,7 +11,7 @@ use crate::actions::fields::AGENT;
 use crate::actions::{PARAMETER_PREFIX, ParametersOf};
 use crate::{Language, translate};
 
-const HOST_LIST: &str = "pcmk_host_list";
+pub(super) const HOST_LIST: &str = "pcmk_host_list";
 /// What nearly every fence device needs, although agents mark it as optional; with English and Spanish labels.
 const DEVICE_PARAMETERS: [(&str, &str, &str); 8] = [
     ("ip", "Address of the device", "Dirección del dispositivo"),
@@ -139,6 +140,17 @@ fn device_parameter(l: Language, panel: &Panel, name: &str) -> Option<(usize, &'
     let position = DEVICE_PARAMETERS.iter().position(|(known, ..)| *known == name)?;
     let (_, english, spanish) = DEVICE_PARAMETERS[position];
     panel.action.is_for_fence_device().then(|| (position, l.say(english, spanish)))
+}
+
+/// The nodes that a new device is proposed for: those that no device can fence yet. A device that controls a single host would
+/// power off that host for any other, so the user must say which one it is.
+pub(super) fn proposed_targets(agent: &Agent, cluster: &ClusterState) -> Vec<String> {
+    let mut nodes = status::protection::target_names(cluster);
+    nodes.retain(|node| !status::can_be_fenced(cluster, node));
+
+    let has = |name: &str| agent.parameters.iter().any(|one| one.name == name);
+    let has_outlets = (has("plug") || has("port")) && !has("port_as_ip");
+    if has_outlets || nodes.len() == 1 { nodes } else { Vec::new() }
 }
 
 /// The targets of a new fence device, as check boxes.

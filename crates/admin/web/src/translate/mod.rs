@@ -4,8 +4,10 @@
 //! translation. Exit reasons of agents and the messages of pcs stay in English.
 
 mod incidents;
+mod obstacles;
 mod properties;
 mod reasons;
+mod reports;
 
 use std::fmt::Display;
 
@@ -18,6 +20,7 @@ use status::Remedy;
 use status::protection::Verdict;
 
 pub(crate) use properties::property;
+pub use reports::{WebReport, spanish_report};
 
 use crate::Language;
 

@@ -1,16 +1,14 @@
 //! The configuration history: one row for each command, and the difference between two checkpoints.
 
+use admin::store::Purpose;
 use maud::{Markup, html};
 
 use super::unavailable;
 use crate::actions::cluster::{CHECKPOINT, RESTORE, UNDO};
 use crate::components::{act, act_named, link, pager, select, tabs, time};
 use crate::language::say;
-use crate::revisions::{CHANGES_MAX, Line};
+use crate::revisions::{CHANGES_MAX, CONTROLLER, Line};
 use crate::{Details, Diff, Filter, LIVE, Language, Revision, Revisions, View, Viewer, phrases};
-
-/// The client name of the controller, whose own changes record the members and its version.
-const CONTROLLER: &str = "crmd";
 
 fn name(l: Language, name: &str) -> String {
     if name == LIVE { say!(l, "Current", "Actual") } else { format!("Checkpoint {name}") }
@@ -81,6 +79,11 @@ fn row(revision: &Revision, view: &View, viewer: &Viewer) -> Markup {
         tr {
             th.tight scope="row" { @if let Some(at_s) = revision.at_s { (time(viewer, at_s)) } br; small { (name(l, &revision.name)) } }
             td {
+                @match Purpose::of_client(&revision.client) {
+                    Some(Purpose::Undo) => strong { (l.say("Undo of an earlier command", "Se deshizo una orden anterior")) },
+                    Some(Purpose::Restore) => strong { (l.say("Restore of a checkpoint", "Se restauró un checkpoint")) },
+                    _ => {}
+                }
                 @match &revision.previous {
                     Some((_, changes)) if changes.is_empty() => span.soft { (l.say("No lasting change", "Ningún cambio duradero")) },
                     Some((_, changes)) => ul {

@@ -1,5 +1,6 @@
 //! The cards of the overview: a node with the instances that run or have failed on it, and the actions on both.
 
+use base::Role;
 use maud::{Markup, html};
 use snapshot::health::Level;
 use snapshot::{Collection, Failure, Node, NodeKind, NodeState, Resource, Snapshot, State};
@@ -7,12 +8,12 @@ use snapshot::{Collection, Failure, Node, NodeKind, NodeState, Resource, Snapsho
 use super::picture::{more, runs_on};
 use crate::actions::fields::RESOURCE;
 use crate::actions::nodes::{NODE_START, STANDBY, UNMAINTENANCE, UNSTANDBY};
-use crate::actions::resources::{CLEANUP, CLEAR, ENABLE, MOVE};
+use crate::actions::resources::{CLEANUP, CLEAR, ENABLE, MOVE, MOVE_PROMOTED};
 use crate::components::{act_named, act_on, checks, link, pill};
 use crate::graph::subtree;
 use crate::language::say;
 use crate::phrases::{self, Tone, resource_state};
-use crate::{Filter, Language, View, Viewer};
+use crate::{Filter, Language, View, Viewer, failures};
 
 /// The most resources, addresses or checks on a node's card in a large cluster. Other pages have them all.
 pub(super) const CARD_ITEMS_MAX: usize = 5;
@@ -27,7 +28,7 @@ pub(super) struct Cards<'a> {
 
 /// The latest failure of a resource or its members on a node.
 fn failure_on<'a>(resource: &'a Resource, node: &Node) -> Option<&'a Failure> {
-    let all = subtree(resource).into_iter().flat_map(|one| &one.failures);
+    let all = failures::all(resource).map(|(_, failure)| failure);
     all.filter(|failure| failure.node == node.name).max_by_key(|failure| failure.at_s)
 }
 
@@ -118,8 +119,13 @@ impl Cards<'_> {
         let is_service = !top.is_fence_device && !self.snapshot.is_helper(top);
         let is_here = is_service && top.places.iter().any(|place| place.node == node.name);
         let is_pinned = self.snapshot.constraints.iter().any(|one| one.is_left_over && one.concerns(&top.id));
+        let is_promoted =
+            top.places.iter().any(|place| place.node == node.name && place.role == Role::Promoted);
         let buttons = html! {
             @if is_here && is_movable && !top.is_disabled { (on(&MOVE)) }
+            @if is_promoted && top.collection == Collection::Promotable && top.is_managed {
+                (act_named(self.viewer, self.view, &MOVE_PROMOTED, &[(RESOURCE, &top.id)], MOVE.title(self.viewer.language)))
+            }
             @if is_here && is_pinned { (on(&CLEAR)) }
         };
 
@@ -156,11 +162,9 @@ impl Cards<'_> {
             }
             (State::Running, None) => (Tone::Good, description(l, resource, node, is_cloned)),
             (State::Failed, _) if !runs_on(resource, node) => {
-                {
-                    // Unless the failure bars the node, the resource could run here again.
-                    let tone = if failure.is_some_and(|it| it.bars_node) { Tone::Bad } else { Tone::Warn };
-                    (tone, say!(l, "Failed here", "Falló aquí"))
-                }
+                // Unless the failure bars the node, the resource could run here again.
+                let tone = if failure.is_some_and(|it| it.bars_node) { Tone::Bad } else { Tone::Warn };
+                (tone, say!(l, "Failed here", "Falló aquí"))
             }
             _ => owned(resource_state(l, state)),
         };

@@ -2,7 +2,8 @@
 
 use event_log::incident::Incident;
 use maud::{Markup, html};
-use snapshot::{EventKind, Severity, Snapshot, Topic};
+use snapshot::health::Level;
+use snapshot::{Code, EventKind, Severity, Snapshot, Topic};
 
 use crate::actions::cluster::UNSILENCE;
 use crate::actions::fields::{AGENT, ID};
@@ -23,13 +24,15 @@ pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup 
     let snapshot = &running.snapshot;
     let events = snapshot.events.iter().filter(|it| !matches!(it.what, EventKind::Configuration { .. }));
     let events: Vec<_> = events.take(EVENTS_MAX).collect();
-    let topics = snapshot.digest();
+    let (risks, topics): (Vec<_>, Vec<_>) =
+        snapshot.digest().into_iter().partition(|it| is_risk(it, snapshot));
     let list = |is_wanted: fn(&Topic<'_>) -> bool| {
         folded(viewer, topics.iter().filter(|it| is_wanted(it)).map(|it| notice(it, view, viewer)).collect())
     };
     html! {
         h1.unseen { (snapshot.cluster_name) }
         div.notices #problems { (list(|it| it.severity > Severity::Notice)) }
+        div.notices #risks { @for same in by_remedy(&risks) { (risk(&same, view, viewer)) } }
         div.notices #silences { (silences(snapshot, view, viewer)) }
         (super::picture::render(snapshot, view, viewer))
         @if snapshot.resources.iter().all(|one| one.is_fence_device) { (first_steps(view, viewer)) }
@@ -38,6 +41,51 @@ pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup 
         (super::notifications::unnotified(running, viewer))
         (recent_events(viewer, &events, EVENTS_MAX, Filter::default()))
     }
+}
+
+/// Whether a topic is a serious flaw of the configuration that has not affected any service yet.
+fn is_risk(topic: &Topic<'_>, snapshot: &Snapshot) -> bool {
+    let is_latent = topic
+        .lead
+        .is_some_and(|it| it.problems.is_empty() && !matches!(it.code, Code::Fencing | Code::NoQuorum));
+    topic.severity == Severity::Serious && (is_latent || snapshot.health.level == Level::Ok)
+}
+
+/// Risks with the same remedy share one notice, and so one button.
+fn by_remedy<'a, 'b>(risks: &'a [Topic<'b>]) -> Vec<Vec<&'a Topic<'b>>> {
+    let mut groups: Vec<Vec<&Topic<'_>>> = Vec::new();
+    for topic in risks {
+        match groups.iter_mut().find(|group| group.iter().all(|other| other.remedy == topic.remedy)) {
+            Some(group) => group.push(topic),
+            None => groups.push(vec![topic]),
+        }
+    }
+    groups
+}
+
+fn risk(topics: &[&Topic<'_>], view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    html! {
+        div class={ "notice " (Tone::Warn.class()) } {
+            div { @for topic in topics {
+                p { span.symbol aria-hidden="true" { (Tone::Warn.symbol()) } b { (l.say("Risk: ", "Riesgo: ")) } (topic.title.text(l)) "." }
+                (causes(topic, viewer))
+            } }
+            @if let Some(finding) = topics.first().and_then(|it| it.lead) { (remedies(viewer, view, finding)) }
+        }
+    }
+}
+
+fn causes(topic: &Topic<'_>, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    folded(
+        viewer,
+        topic
+            .causes
+            .iter()
+            .map(|it| html! { p { b { (l.say("Cause: ", "Causa: ")) } (it.text(l)) } })
+            .collect(),
+    )
 }
 
 fn folded(viewer: &Viewer, items: Vec<Markup>) -> Markup {
@@ -64,7 +112,7 @@ fn notice(topic: &Topic<'_>, view: &View, viewer: &Viewer) -> Markup {
         div class={ "notice " (tone.class()) @if is_problem { " problem" } } {
             div {
                 @if is_problem { h2 { (title) } } @else { p { (title) "." } }
-                (folded(viewer, topic.causes.iter().map(|it| html! { p { b { (l.say("Cause: ", "Causa: ")) } (it.text(l)) } }).collect()))
+                (causes(topic, viewer))
                 @if let Some((id, failure)) = topic.failure { (agent_errors(viewer, id, &failure.node, &failure.stderr)) }
                 @if let Some(change) = topic.incident.and_then(Incident::suspect_change) {
                     p { b { (l.say("Preceded by: ", "Precedido por: ")) } (change.text(l)) }

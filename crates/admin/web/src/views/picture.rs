@@ -5,6 +5,7 @@ use snapshot::health::{Level, Problem, Reason};
 use snapshot::{Node, NodeKind, Resource, Snapshot, State};
 
 use super::node_card::{CARD_ITEMS_MAX, Cards};
+use crate::actions::fencing::PROTECT;
 use crate::components::{link, pill};
 use crate::language::say;
 use crate::phrases::Tone;
@@ -13,6 +14,8 @@ use crate::{Filter, Language, View, Viewer};
 /// In a cluster with more services than this, the cards do not list the members of groups.
 const DETAILED_MAX: usize = 30;
 const STOPPED_MAX: usize = 12;
+/// The longest name of a node that fits on half of a phone's width.
+const SHORT_NAME_MAX: usize = 17;
 
 pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
@@ -21,10 +24,12 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         services.iter().filter(|it| it.places.is_empty() && it.unclean_places.is_empty()).collect();
     stopped.sort_by_key(|it| !it.is_in_trouble());
     let cards = Cards { snapshot, view, viewer, is_detailed: services.len() <= DETAILED_MAX };
+    // The replicas of a bundle appear on the cards of their hosts.
+    let nodes: Vec<&Node> = snapshot.nodes.iter().filter(|node| node.bundle.is_none()).collect();
+    let is_crowded = nodes.len() > 2 || nodes.iter().any(|node| node.name.len() > SHORT_NAME_MAX);
     html! {
         section.panel.picture aria-label=(l.say("Nodes and their resources", "Nodos y sus recursos")) {
-            // The replicas of a bundle appear on the cards of their hosts.
-            div.nodes { @for node in snapshot.nodes.iter().filter(|node| node.bundle.is_none()) {
+            div.nodes.crowded[is_crowded] { @for node in nodes {
                 div.column {
                     (addresses(l, snapshot, &services, node))
                     (cards.node(node))
@@ -50,18 +55,19 @@ fn caption(snapshot: &Snapshot, services: &[&Resource], viewer: &Viewer) -> Mark
     let l = viewer.language;
     let all = services.len();
     let started = services.iter().filter(|it| it.state == State::Running).count();
-    let fencing = if snapshot.is_fencing_off {
-        l.say("Fencing off", "Sin fencing")
-    } else {
-        l.say("Fencing on", "Con fencing")
-    };
     html! {
         div.caption {
             (link(&View::Resources(Filter::default()), &say!(l, "{started} of {all} started", "{started} de {all} iniciados")))
             @if let Some(snapshot::Votes { present, expected, .. }) = snapshot.votes {
                 (link(&View::Nodes, &say!(l, "{present} of {expected} votes", "{present} de {expected} votos")))
             }
-            a href=(if snapshot.is_fencing_off { super::fencing_setup(viewer) } else { View::Fencing.address() }) { (fencing) }
+            @if !snapshot.is_fencing_off {
+                (link(&View::Fencing, l.say("Fencing on", "Con fencing")))
+            } @else if viewer.rights.permit(&PROTECT) {
+                a.a href=(super::fencing_setup(viewer)) { (l.say("Fencing off: set it up", "Sin fencing: configurarlo")) }
+            } @else {
+                (link(&View::Fencing, l.say("Fencing off", "Sin fencing")))
+            }
         }
     }
 }
