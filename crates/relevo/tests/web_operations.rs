@@ -164,7 +164,8 @@ fn the_overview_shows_the_faulty_node_and_acts_in_two_clicks() {
 #[test]
 fn a_healthy_cluster_shows_its_risks_in_one_notice() {
     let Some((c, scripts)) = with_team("page-risks") else { return };
-    c.everywhere("sed -i 's/two_node: 1/&\\n    wait_for_all: 0/' /etc/corosync/corosync.conf");
+    c.ok("nodo1", "pcs cluster stop --all && pcs quorum update wait_for_all=0");
+    c.ok("nodo1", "pcs cluster start --all --wait=120");
     c.ok("nodo1", "pcs resource create DATA ocf:pacemaker:Dummy --wait=60");
     for language in LANGUAGES {
         c.browse(&scripts, &format!("risks.mjs {language}"));

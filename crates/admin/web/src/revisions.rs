@@ -2,7 +2,9 @@
 
 use base::diff;
 use base::iso8601::Zone;
+use cib_model::nodes;
 use cib_model::secrets::Secrets;
+use event_log::{Change, ChangeAction};
 use xml::Document;
 
 use crate::components::zoned_time;
@@ -148,7 +150,19 @@ impl Revision {
 
 fn changes(old: &Document, new: &Document, secrets: &Secrets) -> Vec<String> {
     let patch = xml::patch::diff(old, new);
-    patch.map(|patch| event_log::changes_hiding(patch.root_element(), new, secrets)).unwrap_or_default()
+    let stored = patch.map(|patch| event_log::changes_hiding(patch.root_element(), new, secrets));
+    stored.into_iter().flatten().map(|change| with_node_name(change, old, new)).collect()
+}
+
+/// A change identifies a node by its id, which is only a number.
+fn with_node_name(stored: String, old: &Document, new: &Document) -> String {
+    let Change::Element { mut element, action } = Change::from_stored(&stored) else { return stored };
+    let mut known = nodes::all(if action == ChangeAction::Removed { old } else { new });
+    let node = known.find(|node| element.name == "node" && node.id() == element.id.as_deref());
+    let Some(name) = node.and_then(|node| node.name()) else { return stored };
+
+    element.id = Some(name.into());
+    Change::Element { element, action }.to_stored()
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -218,6 +232,8 @@ mod tests {
         let changes_members = |nodes| {
             Revision::new("2", &cib(nodes), None, Some(("1", &old)), &Secrets::default()).changes_members
         };
+        let replaced = cib("<node id='2' uname='n2'/>");
+        assert_eq!(changes(&old, &replaced, &Secrets::default()), ["node n1 removed", "node n2 created"]);
         assert!(changes_members(""));
         assert!(changes_members("<node id='1' uname='n1'/><node id='2' uname='n2'/>"));
         assert!(!changes_members("<node id='1' uname='n1'><instance_attributes id='a'/></node>"));

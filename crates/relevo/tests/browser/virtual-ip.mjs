@@ -45,6 +45,15 @@ check(!(await page.locator("#told").innerText()).includes("Waiting"), "the resul
 await third.getByText(say("Healthy", "Sano"), { exact: true }).waitFor();
 await inspect(page, `vip-${language}`, language === "en");
 
+// On a phone, each of three nodes has a row of its own, and its name is not broken.
+const phone = await reader({ viewport: { width: 375, height: 700 } });
+const names = await phone.page.locator("article.node h2 a").evaluateAll((links) => links.map((link) => link.getBoundingClientRect().toJSON()));
+check(names.length === 3 && names.every((box) => box.x === names[0].x && box.height < 30), JSON.stringify(names));
+
+await viewer.open("/manage/checkpoints");
+const latest = await viewer.page.locator("tbody tr").first().innerText();
+check(latest.includes(say("node nodo3.example.com created", "se creó nodo nodo3.example.com")), latest);
+
 // Neither a link nor another name confirms a removal.
 const name = await third.locator("strong").textContent();
 await open(`${await third.getByRole("link", { name: say("Remove", "Quitar") }).getAttribute("href")}&remove-node=${name}`);
