@@ -42,6 +42,7 @@ if (process.argv[3] !== "good") {
   await devices.getByText(say("Test failed", "Prueba fallida")).waitFor();
   check((await devices.innerText()).includes("nodo1.example.com, nodo2"), await devices.innerText());
   check((await panel.locator("button[value=go]").count()) === 0, "a device that has failed is offered");
+  check(!(await page.locator("#told").innerText()).includes(" --"), "the result names options of a command");
   await inspect(page, `fencing-failed-${language}`);
   await click(devices.getByRole("link", { name: say("Edit power", "Editar power") }));
   await enterPassword("good");

@@ -118,7 +118,7 @@ pub async fn prepare(
         return panel;
     };
 
-    let outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
+    let mut outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
     // An operation that fails on a copy of the CIB would fail on the cluster too.
     if outcome.has_error(Code::ResourceMoveAutocleanSimulationFailure) {
         panel.stage = Stage::MovesBack;
@@ -128,20 +128,24 @@ pub async fn prepare(
         refuse(&mut panel, command, &outcome, language);
         return panel;
     }
-    if let Err(error) = show_preview(&mut panel, command, &request, outcome.result) {
+    if let Err(error) = show_preview(&mut panel, command, &request, outcome.result.take()) {
         let text = format!("The preview cannot be read: {error}");
         panel.stage = Stage::Refused { command: String::new(), text, overrides: Vec::new() };
     }
 
     // Other operations warn of checks that they skip on a copy of the CIB.
     if panel.agent.is_some() || panel.plan.is_some() {
-        // The omitted warning only describes an option of pcs.
-        let warnings = outcome.reports.iter().filter(|report| {
-            report.severity == Severity::Warning && report.code != Code::AgentSelfValidationAutoOnWithWarnings
-        });
-        panel.warnings = warnings.map(|report| short(report.text_in(language))).collect();
+        panel.warnings = warnings(&outcome, language);
     }
     panel
+}
+
+fn warnings(outcome: &Outcome, language: Language) -> Vec<String> {
+    // The omitted warning only describes an option of pcs.
+    let shown = outcome.reports.iter().filter(|report| {
+        report.severity == Severity::Warning && report.code != Code::AgentSelfValidationAutoOnWithWarnings
+    });
+    shown.take(EXPLANATIONS_MAX).map(|report| short(report.text_in(language))).collect()
 }
 
 /// Puts the result of a preview into the form.
@@ -357,19 +361,14 @@ fn concerned(shown: &Observed, panel: &Panel, operation: &Operation) -> (Vec<Str
 }
 
 fn success(ended: &Ended, running: Option<&Running>, language: Language) -> Flash {
-    let (warnings, others): (Vec<_>, Vec<_>) =
-        ended.outcome.reports.iter().partition(|report| report.severity == Severity::Warning);
-    let lines: Vec<String> = others.iter().map(|report| report.line()).collect();
+    let others = ended.outcome.reports.iter().filter(|report| report.severity != Severity::Warning);
+    let lines: Vec<String> = others.map(|report| report.line()).collect();
     Flash {
         is_good: true,
         command: ended.command.clone(),
         text: short(&lines.join("\n")),
         is_transcript: ended.panel.operation(running).is_some_and(|operation| operation.is_stepwise()),
-        warnings: warnings
-            .iter()
-            .take(EXPLANATIONS_MAX)
-            .map(|report| short(report.text_in(language)))
-            .collect(),
+        warnings: warnings(&ended.outcome, language),
         next: ended.panel.next_action(),
     }
 }
