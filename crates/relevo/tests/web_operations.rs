@@ -166,7 +166,7 @@ fn a_healthy_cluster_shows_its_risks_in_one_notice() {
     let Some((c, scripts)) = with_team("page-risks") else { return };
     c.ok("nodo1", "pcs cluster stop --all && pcs quorum update wait_for_all=0");
     c.ok("nodo1", "pcs cluster start --all --wait=120");
-    c.ok("nodo1", "pcs resource create DATA ocf:pacemaker:Dummy --wait=60");
+    c.ok("nodo1", "pcs resource create DATA ocf:heartbeat:Dummy --wait=60");
     for language in LANGUAGES {
         c.browse(&scripts, &format!("risks.mjs {language}"));
     }
