@@ -101,7 +101,7 @@ await does("/manage/access", "permission-delete", {});
 await does("/manage/access", "acl-enable", {});
 await does("/manage/access", "acl-disable", {});
 await does("/manage/access", "role-delete", {});
-await does("/manage/fencing", "device-create", { id: "power", agent: "fence_lab", o_password: "pulgar" });
+await does("/manage/fencing", "device-create", { id: "power", agent: "fence_lab", o_password: "pulgar", o_pcmk_host_list: [one] });
 await does(resource("power"), "device-update", { o_pcmk_host_list: `${one} ${two}` });
 await does("/manage/fencing", "level-add", { level: "1", node: two, devices: "power" });
 await does("/manage/fencing", "level-remove", {});
