@@ -14,7 +14,10 @@ const NOTES: &[(&str, &str)] = &[
     ("node.guest", "with the package pacemaker-remote; see docs/how-to/remote-nodes.md"),
     ("node.remote", "with the package pacemaker-remote; see docs/how-to/remote-nodes.md"),
     ("pcmk.resource.bundle", "with podman or docker; see docs/how-to/bundles.md"),
-    ("pcs.automatic-pcs-configs-sync", "pcsd keeps the permissions and the known hosts the same on all nodes"),
+    (
+        "pcs.automatic-pcs-configs-sync",
+        "pcsd keeps the permissions and the known hosts the same on all nodes",
+    ),
     ("sbd", "with the package sbd; see docs/how-to/sbd.md"),
 ];
 
