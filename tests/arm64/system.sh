@@ -10,7 +10,8 @@ here=$(dirname "$(realpath "$0")")
 recipe=$(cat "$here/system.sh" "$here/first-boot.sh")
 cmp -s - "$directory/recipe" <<<"$recipe" && exit
 
-server=('?essential' usr-is-merged apt systemd-sysv kmod netbase iproute2 nftables openssh-server nginx)
+server=('?essential' usr-is-merged apt systemd-sysv kmod netbase iproute2 openssh-server nginx)
+for_unit_tests=(nftables openssl tzdata)
 # The guests have no mirror, so they already have what Relevo's packages and its installer ask for.
 dependencies=(dbus psmisc pacemaker-common pacemaker-resource-agents curl iputils-ping libxml2-utils)
 modules='9p.*|netfs|fscache|virtio.*|.*failover|ext4|jbd2|mbcache|crc16|.*crc32c.*|autofs4'
@@ -30,7 +31,7 @@ rm -rf --one-file-system "$directory"
 mkdir -p "$directory"
 cd "$directory"
 
-extract root "${server[@]}" "${dependencies[@]}"
+extract root "${server[@]}" "${dependencies[@]}" "${for_unit_tests[@]}"
 rm -r root/usr/share/{doc,man,locale}/* root/etc/apt/apt.conf.d/*mmdebstrap*
 install "$here/first-boot.sh" root/first-boot
 ssh-keygen -q -t ed25519 -N '' -f key
