@@ -6,7 +6,7 @@ use event_log::incident::{FenceCause, Trigger};
 use health::{Facts, FailedStop, Origin, Reason};
 use status::Remedy;
 
-use crate::{Finding, Node, NodeKind, NodeState, Snapshot};
+use crate::{Finding, Node, NodeKind, NodeState, Severity, Snapshot};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Absence {
@@ -59,10 +59,22 @@ pub(crate) fn record(snapshot: &mut Snapshot, facts: &Facts, zone: Zone) {
 pub(crate) fn describe(snapshot: &Snapshot, name: &str) -> Option<Text> {
     let node = snapshot.node(name)?;
     let has_services = snapshot.health.primitives.values().any(|it| it.is_service);
+    let may_be_split =
+        snapshot.health.problems.iter().any(|it| it.is_possible_split() && it.node.as_deref() == Some(name));
     Some(match node.absence.as_ref()? {
         Absence::Fenced { by, time, cause, .. } => text!(
             "{name} was fenced by {by} at {time} ({cause})",
             "{by} hizo el fencing de {name} el {time} ({cause:#})"
+        ),
+        // The other nodes may well be the working cluster.
+        Absence::Lost if snapshot.lacks_quorum() => {
+            text!("this partition has no contact with {name}", "esta partición no tiene contacto con {name}")
+        }
+        Absence::Lost if may_be_split => text!(
+            "node {name} was lost, and was not fenced because fencing is disabled; if it is only cut off, \
+             repair the network, or else power it off and run pcs stonith confirm {name}",
+            "se perdió el nodo {name}, y no hubo fencing porque está deshabilitado; si solo está aislado, \
+             repare la red, o apáguelo y ejecute pcs stonith confirm {name}"
         ),
         Absence::Lost if snapshot.is_fencing_off && has_services && !snapshot.has_only_virtual_ips => text!(
             "node {name} was lost, and was not fenced because fencing is disabled; \
@@ -109,6 +121,14 @@ pub(crate) fn unify_remedies(snapshot: &Snapshot, findings: &mut [Finding]) {
             finding.remedy = Some(remedy(snapshot, name));
         }
     }
+}
+
+/// Whether a warning only asks for the return of a node whose absence has been silenced.
+pub(crate) fn is_silenced_with_node(snapshot: &Snapshot, finding: &Finding) -> bool {
+    let Some(node) = finding.awaited_node().filter(|_| finding.severity == Severity::Notice) else {
+        return false;
+    };
+    snapshot.health.accepted.iter().any(|it| it.is_missing_node() && it.node.as_deref() == Some(node))
 }
 
 /// The remedy for too few votes, if a node is missing.

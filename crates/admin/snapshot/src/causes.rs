@@ -224,7 +224,7 @@ pub(crate) fn explain(
         let is_symptom = problem.resource.as_ref().is_some_and(|id| finding.dependents.contains(id));
         let list = if is_symptom { &mut symptoms } else { &mut causes };
         list.push(Problem {
-            explanation: explanation(problem, finding, index < known),
+            explanation: explanation(snapshot, problem, finding, index < known),
             remedy: finding.remedy.as_ref().map(Remedy::to_string),
             ..problem.clone()
         });
@@ -251,17 +251,23 @@ fn offer_standby_node(snapshot: &Snapshot, trials: &Trials<'_>, finding: &mut Fi
     }
 
     let is_outage = |it: &&Problem| {
-        it.level == Level::Down && it.origin == Origin::Fault && it.reason == Reason::NotRunning
+        it.level == Level::Down
+            && it.origin == Origin::Fault
+            && matches!(it.reason, Reason::NotRunning | Reason::NoPrimary)
     };
-    let Some(id) = finding.problems.iter().find(is_outage).and_then(|it| it.resource.as_ref()) else {
-        return;
-    };
+    let Some(problem) = finding.problems.iter().find(is_outage) else { return };
+    let Some(id) = &problem.resource else { return };
     let nodes = trials.nodes_without_standby(id);
     let Some(node) = nodes.iter().find(|it| snapshot.node(it).is_some_and(is_standby)) else { return };
 
+    // Whether that instance could be promoted is known only once its agent has set a score.
+    let service = match problem.reason {
+        Reason::NoPrimary => text!("an instance of {id}", "una instancia de {id}"),
+        _ => id.into(),
+    };
     finding.evidence.push(text!(
-        "{node} could run {id}, but is in standby (to end that: relevo drain {node} --undo)",
-        "{node} podría ejecutar {id}, pero está en standby (para sacarlo: relevo drain {node} --undo)"
+        "{node} could run {service}, but is in standby (to end that: relevo drain {node} --undo)",
+        "{node} podría ejecutar {service:#}, pero está en standby (para sacarlo: relevo drain {node} --undo)"
     ));
     // A repair remains the next step, but a mere query does not end the outage.
     if matches!(
@@ -273,11 +279,21 @@ fn offer_standby_node(snapshot: &Snapshot, trials: &Trials<'_>, finding: &mut Fi
 }
 
 /// What a finding adds to a problem, in the order of its block. `is_independent` tells that it was not made from a problem.
-fn explanation(problem: &Problem, finding: &Finding, is_independent: bool) -> Option<String> {
+fn explanation(
+    snapshot: &Snapshot,
+    problem: &Problem,
+    finding: &Finding,
+    is_independent: bool,
+) -> Option<String> {
     let mut parts: Vec<String> = finding.evidence.iter().take(EVIDENCE_MAX).map(Text::to_string).collect();
     let has_evidence = !parts.is_empty();
+    if finding.evidence.len() > EVIDENCE_MAX {
+        parts.push(format!("{} more: relevo status", finding.evidence.len() - EVIDENCE_MAX));
+    }
 
     match finding.code {
+        // Without quorum, every missing node counts as unclean.
+        Code::Fencing if snapshot.lacks_quorum() => {}
         // The progress of a fencing changes without a new assessment, so only its failure is recorded.
         Code::Fencing if problem.reason == Reason::NodeUnclean && has_evidence => {
             parts.push(problem.to_string())
@@ -318,8 +334,9 @@ fn explains(finding: &Finding, problem: &Problem, snapshot: &Snapshot) -> bool {
         | (Code::LeftOver, Reason::Pinned) => has_resource(),
         (Code::NoSurvivor, Reason::NoFailover) if finding.is_warning => has_resource(),
         (_, Reason::NotRunning | Reason::NoPrimary) if finding.is_warning => is_serious && has_resource(),
+        (_, Reason::NodeOffline) if first.is_some_and(Problem::is_possible_split) => has_node,
         (_, Reason::NoFailover | Reason::MissingInstances { .. } | Reason::LastVote)
-            if first.is_some_and(Problem::is_missing_node) =>
+            if first.is_some_and(|it| it.is_missing_node() || it.is_possible_split()) =>
         {
             problem.origin == Origin::Expected && problem.detail.is_none()
         }
@@ -358,7 +375,7 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
     let code = match accepted::key(problem) {
         Some(key) => key.code,
         None if problem.reason == Reason::NodeUnclean => Code::Fencing,
-        None if problem.level == Level::Unknown => Code::Unknown,
+        None if problem.level == Level::Unknown && !problem.is_possible_split() => Code::Unknown,
         None => Code::Down,
     };
     let subject = problem.resource.as_deref().or(problem.node.as_deref()).unwrap_or_default();
@@ -457,7 +474,7 @@ fn remedy(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
         }
         (_, Some(_)) if is_in_progress(problem, snapshot) => wait(),
         (_, Some(id)) => Remedy::ExplainResource(id),
-        (Reason::NodeOffline, _) => Remedy::StartNode(node.into()),
+        (Reason::NodeOffline | Reason::PossibleSplit { .. }, _) => Remedy::StartNode(node.into()),
         (Reason::NodeUnclean, _) if problem.detail.is_some() => Remedy::FenceNode(node.into()),
         (Reason::NodeUnhealthy, _) => Remedy::ShowHealthAttributes,
         (Reason::NoQuorum | Reason::LastVote, _) => Remedy::ShowQuorum,

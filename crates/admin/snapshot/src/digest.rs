@@ -112,11 +112,7 @@ impl Snapshot {
             let family = problem.resource.as_ref().and_then(|id| self.health.relations.family(id));
             ties.extend(family.map(Tie::Family));
         }
-        if let Some(Remedy::StartNode(node) | Remedy::RestoreNode(node) | Remedy::RepairNode(node)) =
-            &finding.remedy
-        {
-            ties.insert(Tie::AbsentNode(node));
-        }
+        ties.extend(finding.awaited_node().map(Tie::AbsentNode));
         if self.lacks_quorum() && matches!(finding.code, Code::NoQuorum | Code::Fencing) {
             ties.insert(Tie::Quorum);
         }

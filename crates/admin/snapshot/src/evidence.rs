@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use base::{Text, text};
 use event_log::one_line;
-use health::{Origin, Problem, Reason};
+use health::{Health, Origin, Problem, Reason};
 use status::Remedy;
 
 use crate::{Code, Failure, Finding, Resource, Snapshot, absences};
@@ -28,6 +28,11 @@ pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
         }
     }
     failures.sort_by_key(|(_, it)| Reverse(it.at_s));
+    for failure in finding.problems.iter().flat_map(|it| failures_of_primaries(snapshot, it)) {
+        if !failures.contains(&failure) {
+            failures.push(failure);
+        }
+    }
     finding.evidence.extend(failures.iter().map(|(id, failure)| describe(id, failure)));
 
     let Some(&(id, latest)) = failures.first() else { return };
@@ -70,7 +75,10 @@ fn is_there(snapshot: &Snapshot, node: &str) -> bool {
 fn failures_behind<'a>(snapshot: &Snapshot, problem: &Problem, resource: &'a Resource) -> Vec<&'a Failure> {
     match problem.reason {
         _ if problem.origin == Origin::Expected => Vec::new(),
-        Reason::Flapping { .. } => Vec::from_iter(resource.failures.iter().max_by_key(|it| it.at_s)),
+        // With a detail, the problem has a failure that the CIB lacks.
+        Reason::Flapping { .. } if problem.detail.is_none() => {
+            Vec::from_iter(resource.failures.iter().max_by_key(|it| it.at_s))
+        }
         Reason::NotRunning
         | Reason::NoPrimary
         | Reason::Unconfirmed
@@ -79,6 +87,11 @@ fn failures_behind<'a>(snapshot: &Snapshot, problem: &Problem, resource: &'a Res
         | Reason::FailureIgnored
         | Reason::FenceDeviceFailed => {
             let mut found = barring_failures(snapshot, resource);
+            if problem.reason == Reason::NoPrimary {
+                let is_lasting = |it: &&Failure| it.prevents_promotion && is_there(snapshot, &it.node);
+                found.extend(resource.failures.iter().filter(is_lasting));
+            }
+
             let is_named =
                 |it: &&Failure| problem.detail.is_some() && problem.node.as_ref() == Some(&it.node);
             found.extend(resource.failures.iter().filter(is_named).max_by_key(|it| it.at_s));
@@ -86,6 +99,25 @@ fn failures_behind<'a>(snapshot: &Snapshot, problem: &Problem, resource: &'a Res
         }
         _ => Vec::new(),
     }
+}
+
+/// The failures that keep a stopped service off a node because a resource that it needs cannot run there. That resource works
+/// elsewhere, and so has no problem that would name them.
+fn failures_of_primaries<'a>(snapshot: &'a Snapshot, problem: &Problem) -> Vec<(&'a str, &'a Failure)> {
+    let Health { primitives, relations, .. } = &snapshot.health;
+    let is_outage = problem.reason == Reason::NotRunning && problem.origin == Origin::Fault;
+    let is_stuck = |id: &&String| primitives.get(*id).is_some_and(|it| !it.is_changing);
+    let Some(id) = problem.resource.as_ref().filter(|id| is_outage && is_stuck(id)) else {
+        return Vec::new();
+    };
+
+    let mut found = Vec::new();
+    for primary in relations.primaries_of(id).into_iter().filter_map(|id| snapshot.resource(id)) {
+        if primitives.get(&primary.id).is_some_and(|it| !it.place.nodes.is_empty()) {
+            found.extend(barring_failures(snapshot, primary).into_iter().map(|it| (primary.id.as_str(), it)));
+        }
+    }
+    found
 }
 
 /// Whether the finding's own remedy is that cleanup, or would only show more about the problem.

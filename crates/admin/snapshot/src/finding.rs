@@ -108,6 +108,16 @@ impl Finding {
         Some(reason)
     }
 
+    /// The absent node whose return is its remedy.
+    pub(crate) fn awaited_node(&self) -> Option<&str> {
+        match &self.remedy {
+            Some(Remedy::StartNode(node) | Remedy::RestoreNode(node) | Remedy::RepairNode(node)) => {
+                Some(node)
+            }
+            _ => None,
+        }
+    }
+
     /// The cause, unless it only repeats a failure that is among the evidence.
     pub(crate) fn further_cause(&self) -> Option<&Cause> {
         let is_failure = |cause: &Cause| match cause {

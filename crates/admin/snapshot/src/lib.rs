@@ -288,7 +288,7 @@ impl Snapshot {
         self.has_only_virtual_ips = has_only_virtual_ips(&cluster.config.cib, &self.health);
         absences::record(self, &facts, outside.zone);
         causes::doubt_outages(self);
-        resources::give_start_failures(&mut self.resources, &facts);
+        resources::give_facts(&mut self.resources, &facts);
         resources::give_reasons(&mut self.resources, schedule);
         resources::give_health(&mut self.resources, &self.health);
         self.find(cluster, schedule, &trials, outside);
@@ -388,7 +388,10 @@ impl Snapshot {
         }
 
         let keys = Silenced::of(cib);
-        let mut silenced = found.extract_if(.., |it| it.key().is_some_and(|key| keys.covers(&key))).collect();
+        let is_silenced = |it: &mut Finding| {
+            it.key().is_some_and(|key| keys.covers(&key)) || absences::is_silenced_with_node(self, it)
+        };
+        let mut silenced = found.extract_if(.., is_silenced).collect();
         self.health.accepted = causes::explain(self, &self.health.accepted, trials, &mut silenced);
         self.health.problems = causes::explain(self, &self.health.problems, trials, &mut found);
         self.health.sort_problems();

@@ -84,6 +84,9 @@ pub struct Failure {
     /// For a failed demotion, why the start before it has failed. The CIB keeps only the last failure.
     #[serde(skip)]
     pub start_failure: Option<String>,
+    /// A promotion has failed on that node since the resource last had a promoted instance.
+    #[serde(skip)]
+    pub prevents_promotion: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -341,6 +344,7 @@ fn failures(cluster: &ClusterState, own: &[ResourceIdx]) -> Vec<Failure> {
         Failure {
             bars_node: threshold > Score::ZERO && count >= threshold && !is_ignored,
             start_failure: None,
+            prevents_promotion: false,
             operation: record.task().map(String::from).unwrap_or_default(),
             node: cluster.node_name(failed.node).to_string(),
             text: said.unwrap_or_else(|| base::ExitCode(code).text().to_string()),
@@ -388,12 +392,16 @@ pub(crate) fn give_health(all: &mut [Resource], health: &Health) {
     }
 }
 
-pub(crate) fn give_start_failures(all: &mut [Resource], facts: &Facts) {
+/// Adds to each failure what the CIB does not record.
+pub(crate) fn give_facts(all: &mut [Resource], facts: &Facts) {
     for one in all {
-        for failure in one.failures.iter_mut().filter(|it| it.operation == Task::Demote.as_str()) {
-            failure.start_failure = facts.failed_start(&one.id, &failure.node).cloned();
+        for failure in &mut one.failures {
+            failure.prevents_promotion = facts.has_failed_promotion(&one.id, &failure.node);
+            if failure.operation == Task::Demote.as_str() {
+                failure.start_failure = facts.failed_start(&one.id, &failure.node).cloned();
+            }
         }
-        give_start_failures(&mut one.members, facts);
+        give_facts(&mut one.members, facts);
     }
 }
 

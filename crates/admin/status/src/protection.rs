@@ -551,10 +551,16 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
 
     // The scheduler fences no node while it manages no resource.
     let options = &cluster.config.options;
-    let is_withheld =
-        options.maintenance_mode && options.has_quorum && attempt.is_none() && last_failure.is_none();
-    let end_maintenance =
-        is_withheld.then_some(Remedy::SetProperty { name: "maintenance-mode", value: false });
+    let manages_none = options.maintenance_mode || cluster.resources().all(|(_, own)| !own.managed);
+    let is_withheld = manages_none && options.has_quorum && attempt.is_none() && last_failure.is_none();
+    let release = if options.maintenance_mode {
+        Remedy::SetProperty { name: "maintenance-mode", value: false }
+    } else {
+        Remedy::Manual(text!(
+            "manage the resources again, or fence the node yourself: pcs stonith fence {name}",
+            "vuelva a gestionar los recursos, o haga usted el fencing: pcs stonith fence {name}"
+        ))
+    };
 
     let mut progress = match (&attempt, &last_failure) {
         (Some((device, Some(delegate))), _) => text!(
@@ -570,6 +576,10 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
         _ if !cluster.config.options.has_quorum => {
             text!("fencing requires quorum", "sin quórum no se hace fencing")
         }
+        _ if is_withheld && !options.maintenance_mode => text!(
+            "fencing does not start while no resource is managed",
+            "el fencing no comienza mientras no se gestione ningún recurso"
+        ),
         _ if is_withheld => text!(
             "fencing does not start while maintenance mode is enabled",
             "el fencing no comienza mientras el modo de mantenimiento esté activo"
@@ -599,7 +609,7 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
         progress,
         remedy: (last_failure.is_some() && may_be_off)
             .then(|| Remedy::FenceNode(name.into()))
-            .or(end_maintenance),
+            .or(is_withheld.then_some(release)),
         last_resort: may_be_off.then(|| Remedy::ConfirmPending(name.into())),
     }
 }

@@ -87,6 +87,10 @@ pub enum Reason {
     FenceDeviceFailed,
     NodeOffline,
     NodeUnclean,
+    /// The node was lost without fencing. If it is only cut off, it runs these services too, which must run only once.
+    PossibleSplit {
+        services: Vec<String>,
+    },
     /// A health attribute or a `ping` resource keeps resources off the node.
     NodeUnhealthy,
     /// Fencing is enabled, but would fail.
@@ -176,6 +180,11 @@ impl Problem {
         matches!(self.reason, Reason::NodeOffline | Reason::NodeUnclean)
     }
 
+    #[must_use]
+    pub fn is_possible_split(&self) -> bool {
+        matches!(self.reason, Reason::PossibleSplit { .. })
+    }
+
     /// What is wrong, without the detail.
     #[must_use]
     pub fn summary(&self) -> Text {
@@ -234,6 +243,13 @@ impl Problem {
             ),
             Reason::NodeUnclean => {
                 text!("node {node} is unclean", "el nodo {node} está pendiente de fencing")
+            }
+            Reason::PossibleSplit { services } => {
+                let names = Text::list(services);
+                text!(
+                    "{names} may also be running on {node}",
+                    "{names:#} quizá en ejecución también en {node}"
+                )
             }
             Reason::NoQuorum => text!("this partition has no quorum", "esta partición no tiene quórum"),
             Reason::NodeUnhealthy => text!("node {node} is unhealthy", "el nodo {node} no está sano"),

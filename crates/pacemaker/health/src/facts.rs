@@ -30,13 +30,33 @@ enum Departure {
     Left,
 }
 
-/// Failures without a stable period between them.
+/// The failed monitors of a resource, without a stable period between them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Series {
     count: usize,
     last_ms: i64,
     #[serde(default)]
     crashes: Crashes,
+    /// The node and the reason of the last failure. The keeper of an earlier release records neither.
+    #[serde(default)]
+    last_failure: Option<(String, String)>,
+}
+
+/// The same for the check of an address on one node. Each of these failures has interrupted the address.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct CheckSeries {
+    count: usize,
+    last_ms: i64,
+    /// When the last failure began, by the clock of that node. It tells a new failure from one that lasts.
+    since_ms: Option<i64>,
+    reason: Option<String>,
+}
+
+/// A fault that keeps coming back.
+pub(crate) struct Repeats {
+    pub count: usize,
+    /// Describes the last failure.
+    pub detail: Option<String>,
 }
 
 /// The failed monitors since a resource last stayed up for a whole interval.
@@ -84,12 +104,14 @@ pub struct Facts {
     /// What each node has reported about its disks and links.
     hosts: BTreeMap<String, Vec<Problem>>,
     failures: BTreeMap<String, Series>,
+    /// By address and node.
+    check_failures: BTreeMap<String, BTreeMap<String, CheckSeries>>,
     /// Why the last start of a promotable resource has failed, by resource and node.
     failed_starts: BTreeMap<String, BTreeMap<String, String>>,
     /// The last failed stop on each node since it joined. Fencing erases it from the CIB.
     failed_stops: BTreeMap<String, FailedStop>,
-    /// The failed promotions of each resource since it last had a promoted instance.
-    failed_promotions: BTreeMap<String, usize>,
+    /// The number of failed promotions since a resource last had a promoted instance, by resource and node.
+    promotion_failures: BTreeMap<String, BTreeMap<String, usize>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -130,10 +152,12 @@ impl Facts {
             Event::Host { node, faults } => {
                 self.hosts.insert(node.clone(), faults.clone());
             }
-            Event::Operation { resource, operation, node, took_ms, failure: Some(_), .. }
+            Event::Operation { resource, operation, node, took_ms, failure: Some(reason), .. }
                 if operation == "monitor" =>
             {
-                let crashes = &mut self.count_failure(primitive_id(resource), entry.at_ms).crashes;
+                let Series { crashes, last_failure, .. } =
+                    self.count_failure(primitive_id(resource), entry.at_ms);
+                *last_failure = Some((node.clone(), reason.clone()));
                 if let Some(interval_ms) = entry.event.since_last_monitor_ms() {
                     // Several monitors may report one crash, so only the first after a start counts.
                     crashes.count += usize::from(crashes.until_ms.take().is_some() || crashes.count == 0);
@@ -152,10 +176,11 @@ impl Facts {
                 if operation == "start" || operation == "promote" =>
             {
                 if failure.is_some() {
-                    let count = self.failed_promotions.entry(primitive_id(resource).into()).or_default();
+                    let nodes = self.promotion_failures.entry(primitive_id(resource).into()).or_default();
+                    let count = nodes.entry(node.clone()).or_default();
                     *count = count.saturating_add(1);
                 } else if operation == "promote" {
-                    self.failed_promotions.remove(primitive_id(resource));
+                    self.promotion_failures.remove(primitive_id(resource));
                 }
                 if let Some(nodes) = self.failed_starts.get_mut(primitive_id(resource)) {
                     nodes.remove(node);
@@ -165,10 +190,8 @@ impl Facts {
                 }
             }
             Event::Decided(decision) if matches!(decision.occasion, Occasion::Attribute { .. }) => {
-                let down =
-                    decision.problems.iter().filter(|it| it.is_failed_check() && it.level == Level::Down);
-                for resource in down.filter_map(|it| it.resource.as_deref()) {
-                    self.count_failure(resource, entry.at_ms);
+                for problem in decision.problems.iter().filter(|it| it.level == Level::Down) {
+                    self.count_check_failure(problem, entry.at_ms);
                 }
             }
             _ => {}
@@ -202,13 +225,31 @@ impl Facts {
     }
 
     fn count_failure(&mut self, resource: &str, at_ms: i64) -> &mut Series {
-        let first = Series { count: 1, last_ms: at_ms, crashes: Crashes::default() };
+        let first = Series { count: 1, last_ms: at_ms, crashes: Crashes::default(), last_failure: None };
         let series = self.failures.entry(resource.into()).or_insert(first);
         if at_ms.saturating_sub(series.last_ms) >= SIMULTANEOUS_MS {
             series.count = series.count.saturating_add(1);
             series.last_ms = at_ms;
         }
         series
+    }
+
+    fn count_check_failure(&mut self, problem: &Problem, at_ms: i64) {
+        let Problem {
+            reason: Reason::CheckFailed { since_ms }, resource: Some(id), node: Some(node), ..
+        } = problem
+        else {
+            return;
+        };
+
+        let series = self.check_failures.entry(id.clone()).or_default().entry(node.clone()).or_default();
+        let is_new = since_ms.is_none() || *since_ms != series.since_ms;
+        if series.count == 0 || (is_new && at_ms.saturating_sub(series.last_ms) >= SIMULTANEOUS_MS) {
+            series.count = series.count.saturating_add(1);
+            series.last_ms = at_ms;
+        }
+        series.since_ms = *since_ms;
+        series.reason.clone_from(&problem.detail);
     }
 
     pub(crate) fn expire(&mut self, now_ms: i64) {
@@ -220,6 +261,11 @@ impl Facts {
         }
         self.failures
             .retain(|_, it| now_ms.saturating_sub(it.last_ms) < STABLE_MS || it.crashes.until_ms.is_some());
+
+        for nodes in self.check_failures.values_mut() {
+            nodes.retain(|_, it| now_ms.saturating_sub(it.last_ms) < STABLE_MS);
+        }
+        self.check_failures.retain(|_, nodes| !nodes.is_empty());
     }
 
     pub(crate) fn forget_recovered(&mut self, health: &Health) {
@@ -231,15 +277,16 @@ impl Facts {
             !nodes.is_empty() && health.primitives.get(id).is_some_and(|it| it.is_promotable)
         });
 
-        self.failed_promotions.retain(|id, _| health.is_unsettled(id));
+        self.promotion_failures.retain(|id, _| health.is_unsettled(id));
 
-        // After a cleanup has ended the flapping, the count starts anew.
+        // A cleanup says that the cause has been repaired, so the count starts anew. It also does when the flapping has ended.
         self.failures.retain(|id, series| {
+            let is_cleaned_up =
+                health.primitives.get(id).is_none_or(|it| !it.has_failure && !it.has_failure_timeout);
             let mut problems = health.problems.iter().chain(&health.accepted);
-            series.count < FLAPPING_FAILURES
-                || problems.any(|it| {
-                    matches!(it.reason, Reason::Flapping { .. }) && it.resource.as_ref() == Some(id)
-                })
+            let is_flapping = problems
+                .any(|it| matches!(it.reason, Reason::Flapping { .. }) && it.resource.as_ref() == Some(id));
+            is_flapping || (series.count < FLAPPING_FAILURES && !is_cleaned_up)
         });
     }
 
@@ -253,6 +300,9 @@ impl Facts {
         for series in self.failures.values_mut() {
             series.last_ms = series.last_ms.saturating_add(by_ms);
             series.crashes.until_ms = series.crashes.until_ms.map(|ms| ms.saturating_add(by_ms));
+        }
+        for series in self.check_failures.values_mut().flat_map(BTreeMap::values_mut) {
+            series.last_ms = series.last_ms.saturating_add(by_ms);
         }
     }
 
@@ -284,7 +334,13 @@ impl Facts {
     }
 
     pub(crate) fn keeps_failing_promotion(&self, resource: &str) -> bool {
-        self.failed_promotions.get(resource).is_some_and(|count| *count >= FUTILE_PROMOTIONS)
+        let counts = self.promotion_failures.get(resource).into_iter().flat_map(BTreeMap::values);
+        counts.copied().fold(0, usize::saturating_add) >= FUTILE_PROMOTIONS
+    }
+
+    #[must_use]
+    pub fn has_failed_promotion(&self, resource: &str, node: &str) -> bool {
+        self.promotion_failures.get(resource).is_some_and(|nodes| nodes.contains_key(node))
     }
 
     pub(crate) fn of_host(&self, node: &str) -> &[Problem] {
@@ -297,8 +353,20 @@ impl Facts {
         (crashes.count >= FLAPPING_FAILURES).then_some(&crashes.nodes)
     }
 
-    /// The number of failures of a resource that is flapping.
-    pub(crate) fn flapping(&self, resource: &str) -> Option<usize> {
-        Some(self.failures.get(resource)?.count).filter(|count| *count >= FLAPPING_FAILURES)
+    pub(crate) fn flapping_monitor(&self, resource: &str) -> Option<Repeats> {
+        let series = self.failures.get(resource).filter(|it| it.count >= FLAPPING_FAILURES)?;
+        let describe =
+            |(node, reason): &(String, String)| format!("its monitor last failed on {node}: {reason}");
+        Some(Repeats { count: series.count, detail: series.last_failure.as_ref().map(describe) })
+    }
+
+    pub(crate) fn flapping_check(&self, address: &str) -> Option<Repeats> {
+        let flapping =
+            self.check_failures.get(address)?.iter().filter(|(_, it)| it.count >= FLAPPING_FAILURES);
+        let (node, series) = flapping.max_by_key(|(_, it)| it.last_ms)?;
+
+        let mut detail = format!("its check last failed on {node}");
+        detail.extend(series.reason.as_ref().map(|reason| format!(": {reason}")));
+        Some(Repeats { count: series.count, detail: Some(detail) })
     }
 }

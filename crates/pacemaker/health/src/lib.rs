@@ -13,6 +13,7 @@ pub mod keys;
 mod nodes;
 mod relations;
 mod services;
+mod split_risk;
 #[cfg(test)]
 mod tests;
 mod trials;
@@ -79,12 +80,16 @@ pub struct Primitive {
     pub is_service: bool,
     pub is_fence_device: bool,
     pub is_promotable: bool,
+    /// It is a managed service that serves on one node only, and may hold data. An address holds none.
+    pub is_exclusive: bool,
     /// The transition starts or promotes it.
     pub is_changing: bool,
     /// It is in maintenance, or its stop is part of a drain.
     pub is_excused: bool,
     /// The CIB has a failed operation of it, which a cleanup would remove.
     pub has_failure: bool,
+    /// Its failures leave the CIB without a cleanup.
+    pub has_failure_timeout: bool,
     pub failover: Failover,
 }
 
@@ -115,6 +120,7 @@ impl Health {
         health.silenced = keys::Silenced::of(&schedule.state.config.cib);
         services::assess(schedule, facts, trials, &mut health);
         nodes::assess(&schedule.state, facts, &mut health);
+        split_risk::assess(&schedule.state, facts, &mut health);
         health.relations = Relations::of(schedule, &health.primitives);
         health.add_unserved_addresses();
         health.name_pending_operations(&schedule.state);

@@ -19,6 +19,8 @@ pub struct Relations {
     bundles: BTreeMap<String, String>,
     /// For each cloned service, the addresses that need its instance on their own node.
     addresses: BTreeMap<String, BTreeSet<String>>,
+    /// For each primitive, those that it directly needs on its own node.
+    primaries: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Relations {
@@ -49,6 +51,7 @@ impl Relations {
         }
         relations.families = connected_components(&links);
         relations.addresses = addresses;
+        relations.primaries = primaries(schedule);
         relations
     }
 
@@ -63,6 +66,21 @@ impl Relations {
         self.families.get(id).copied()
     }
 
+    /// The primitives that must run on the node of this one, directly or through others.
+    #[must_use]
+    pub fn primaries_of(&self, id: &str) -> BTreeSet<&str> {
+        let mut found = BTreeSet::new();
+        let mut waiting = Vec::from_iter(self.primaries.get(id));
+        while let Some(next) = waiting.pop() {
+            for primary in next {
+                if found.insert(primary.as_str()) {
+                    waiting.extend(self.primaries.get(primary));
+                }
+            }
+        }
+        found
+    }
+
     pub(crate) fn addresses_of(&self, clone: &str) -> impl Iterator<Item = &String> {
         self.addresses.get(clone).into_iter().flatten()
     }
@@ -75,6 +93,28 @@ impl Relations {
     pub(crate) fn service_of<'a>(&'a self, resource: &'a str) -> &'a str {
         self.bundles.get(resource).map_or(primitive_id(resource), String::as_str)
     }
+}
+
+/// A member of a group needs its predecessor, and the dependent of a mandatory colocation needs its primary.
+fn primaries(schedule: &Schedule) -> BTreeMap<String, BTreeSet<String>> {
+    let state = &schedule.state;
+    let mandatory = schedule.constraints.colocations.iter().filter(|it| it.score == Score::INFINITY);
+    let mut pairs: Vec<_> = mandatory.map(|it| [it.primary, it.dependent]).collect();
+    for group in state.config.resources.iter().filter(|it| it.as_group().is_some_and(|it| it.colocated)) {
+        pairs.extend(group.children.windows(2).map(|pair| [pair[0], pair[1]]));
+    }
+
+    let ids = |index| -> BTreeSet<String> {
+        state.config.primitives(index).map(|it| state.resource(it).configured_id().to_string()).collect()
+    };
+    let mut all: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for [primary, dependent] in pairs {
+        let needed = ids(primary);
+        for id in ids(dependent) {
+            all.entry(id).or_default().extend(needed.iter().cloned());
+        }
+    }
+    all
 }
 
 /// An address needs the clone with which it must be colocated, and that of the unit which it checks.

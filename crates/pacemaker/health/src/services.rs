@@ -11,6 +11,7 @@ use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 
 use crate::accepted::{self, PlannedStop};
 use crate::checks::Checks;
+use crate::facts::Repeats;
 use crate::intent::Intent;
 use crate::keys::Code;
 use crate::trials::{self, Repair, Trials};
@@ -464,9 +465,20 @@ impl<'a, 't> Assessment<'a, 't> {
             .find(|it| it.as_group().is_some());
         let group = group.map(|it| it.configured_id().to_string());
 
+        let is_service =
+            !resource.is_fence_device && !resource.is_connection && !self.checks.helpers.contains(service.id);
+        let is_single = if is_promotable {
+            service.promoted_max() == 1
+        } else {
+            service.instances_max().is_none_or(|max| max == 1)
+        };
+
         let failover = self.failover(service, problems);
+        let doubtful_node = service.doubtful_node(service.serving_role()).filter(|_| nodes.is_empty());
         let place = Place {
             nodes,
+            may_run_on: doubtful_node.map(|node| state.node_name(node).to_string()),
+            separate_outage: None,
             address: address.flatten(),
             may_run_elsewhere: false,
             has_spare: matches!(failover, Failover::To(_)),
@@ -478,13 +490,13 @@ impl<'a, 't> Assessment<'a, 't> {
         Primitive {
             place,
             owner: self.checks.owners.get(service.id).cloned().unwrap_or_else(|| top.to_string()),
-            is_service: !resource.is_fence_device
-                && !resource.is_connection
-                && !self.checks.helpers.contains(service.id),
+            is_service,
+            is_exclusive: is_service && is_single && !is_address && service.is_managed(),
             is_fence_device: resource.is_fence_device,
             is_promotable,
             failover,
             has_failure: self.failures.contains_key(service.id),
+            has_failure_timeout: state.resource_state(service.first()).failure_timeout_ms > 0,
             is_changing: self.is_planned(service, service.serving_role()),
             is_excused: (service.is_unmonitored() && self.loss_in_maintenance(service).is_none())
                 || stops.any(|it| it.resource == service.id && is_in_standby(it.node)),
@@ -653,15 +665,26 @@ impl<'a, 't> Assessment<'a, 't> {
         (!has_recovered).then(|| self.fault(service, Level::Degraded, Reason::FailureIgnored))
     }
 
-    /// A cleanup says that the cause has been repaired. Checks leave no failure to clean up.
     fn flapping(&self, service: &Service<'_>) -> Option<Problem> {
-        let failures = self.facts.flapping(service.id)?;
-        let is_recorded = self.failures.contains_key(service.id) || self.checks.checked.contains(service.id);
+        let monitor = self.facts.flapping_monitor(service.id);
+        let Repeats { count, detail } = match monitor {
+            // The CIB has the failure, with the agent's own words.
+            Some(repeats) if self.failures.contains_key(service.id) => Repeats { detail: None, ..repeats },
+            // The failures of a virtual IP expire within seconds, which is no repair.
+            _ if self.checks.checked.contains(service.id) => {
+                monitor.or(self.facts.flapping_check(service.id))?
+            }
+            _ => return None,
+        };
+
         let is_down = self.facts.crash_loop(service.id).is_some_and(|nodes| {
             service.serving().iter().all(|node| nodes.contains(self.state.node_name(*node)))
         });
         let is_connection = self.state.resource(service.first()).is_connection;
         let level = if is_down && !is_connection { Level::Down } else { Level::Degraded };
-        is_recorded.then(|| service.problem(level, Origin::Fault, Reason::Flapping { failures }))
+        Some(Problem {
+            detail,
+            ..service.problem(level, Origin::Fault, Reason::Flapping { failures: count })
+        })
     }
 }

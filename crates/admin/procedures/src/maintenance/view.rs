@@ -87,6 +87,8 @@ impl View {
     pub fn outages(&self) -> impl Iterator<Item = &Problem> {
         self.health.problems.iter().filter(|problem| match problem.reason {
             _ if problem.level <= Level::Degraded => false,
+            // The services work on this side.
+            Reason::PossibleSplit { .. } => false,
             Reason::NotRunning | Reason::NoPrimary => problem.detail.is_some() || !self.is_unmanaged(problem),
             _ => true,
         })

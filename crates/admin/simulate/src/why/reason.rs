@@ -148,6 +148,8 @@ pub enum ReasonKind {
     },
     OrderedAfter {
         resource: String,
+        /// That resource is active, but the cluster will neither stop nor recover it.
+        is_stuck: bool,
     },
     OrderedAfterDisabled {
         resource: String,
@@ -159,6 +161,8 @@ pub enum ReasonKind {
     },
     ColocatedWithBlocked {
         resource: String,
+        /// That resource is active, but the cluster will neither stop nor recover it.
+        is_stuck: bool,
     },
     /// `through` is the resource for which it waits directly.
     WaitsForFencing {
@@ -363,7 +367,10 @@ impl fmt::Display for ReasonKind {
             Self::OrderedAfterPromotion { resource } => {
                 write!(f, "ordered after the promotion of {resource}, which cannot be promoted")
             }
-            Self::ColocatedWithBlocked { resource } => {
+            Self::ColocatedWithBlocked { resource, is_stuck: true } => {
+                write!(f, "colocated with {resource}, which is blocked")
+            }
+            Self::ColocatedWithBlocked { resource, .. } => {
                 write!(f, "colocated with {resource}, which cannot start")
             }
             Self::WaitsForFencing { node, through: None } => write!(f, "waiting for the fencing of {node}"),
@@ -409,7 +416,10 @@ impl fmt::Display for ReasonKind {
             Self::NoQuorum { freeze: true } => {
                 write!(f, "this partition has no quorum (no-quorum-policy=freeze)")
             }
-            Self::OrderedAfter { resource } => {
+            Self::OrderedAfter { resource, is_stuck: true } => {
+                write!(f, "ordered after {resource}, which is blocked")
+            }
+            Self::OrderedAfter { resource, .. } => {
                 write!(f, "ordered after {resource}, which cannot start")
             }
             Self::OrderedAfterDisabled { resource } => {

@@ -56,7 +56,7 @@ impl Dependency {
                 missing: Some(MissingPrimary::NotPromoted),
                 ..
             }) => (primary, true),
-            ReasonKind::OrderedAfter { resource } | ReasonKind::ColocatedWithBlocked { resource } => {
+            ReasonKind::OrderedAfter { resource, .. } | ReasonKind::ColocatedWithBlocked { resource, .. } => {
                 (resource, false)
             }
             ReasonKind::OrderedAfterPromotion { resource } => (resource, true),

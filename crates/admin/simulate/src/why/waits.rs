@@ -232,9 +232,14 @@ fn colocated_with(state: &ClusterState, colocation: &Colocation) -> Reason {
     let remedy = Remedy::ExplainResource(resource.clone());
     Reason::new(
         &format!("colocation with {resource}"),
-        ReasonKind::ColocatedWithBlocked { resource },
+        ReasonKind::ColocatedWithBlocked { resource, is_stuck: is_stuck(state, colocation.primary) },
         Some(remedy),
     )
+}
+
+/// Whether a resource is blocked, as after a failed stop without fencing. It then lacks a stop rather than a start.
+fn is_stuck(state: &ClusterState, resource: ResourceIdx) -> bool {
+    state.config.primitives(resource).any(|it| state.resource_state(it).blocked.is_some())
 }
 
 /// An ordering after a step of another resource that cannot happen.
@@ -258,7 +263,7 @@ fn ordered_after(state: &ClusterState, first: Step) -> Reason {
                 enable(state, first.resource),
             );
         }
-        Phase::Start => ReasonKind::OrderedAfter { resource },
+        Phase::Start => ReasonKind::OrderedAfter { resource, is_stuck: is_stuck(state, first.resource) },
         Phase::Promote => ReasonKind::OrderedAfterPromotion { resource },
     };
     Reason::new(&cause, kind, Some(remedy))

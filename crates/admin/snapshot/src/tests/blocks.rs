@@ -8,10 +8,10 @@ use serde_json::json;
 use super::*;
 
 const AGENT: &str = "class='ocf' provider='pacemaker' type='Stateful'";
-const PROMOTABLE: &str = "<clone id='c'><meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/>\
+pub(super) const PROMOTABLE: &str = "<clone id='c'><meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/>\
     </meta_attributes><primitive id='db' class='ocf' provider='pacemaker' type='Stateful'/></clone>";
 
-fn primitives(ids: &[&str]) -> String {
+pub(super) fn primitives(ids: &[&str]) -> String {
     ids.iter().map(|id| format!("<primitive id='{id}' {AGENT}/>")).collect()
 }
 
@@ -60,7 +60,7 @@ fn node(number: usize, history: &[&str]) -> String {
     )
 }
 
-fn cluster(resources: &str, nodes: &[&[&str]]) -> String {
+pub(super) fn cluster(resources: &str, nodes: &[&[&str]]) -> String {
     let names: String = (1..=nodes.len()).map(|it| format!("<node id='{it}' uname='n{it}'/>")).collect();
     let states: String = nodes.iter().enumerate().map(|(index, history)| node(index + 1, history)).collect();
     format!(
@@ -71,7 +71,7 @@ fn cluster(resources: &str, nodes: &[&[&str]]) -> String {
 }
 
 /// Each block but that about fencing, as its title, its causes and its step.
-fn blocks(snapshot: &Snapshot) -> Vec<Vec<String>> {
+pub(super) fn blocks(snapshot: &Snapshot) -> Vec<Vec<String>> {
     let mut all = Vec::new();
     for topic in snapshot.digest().iter().filter(|it| it.lead.is_none_or(|it| it.code != Code::Protection)) {
         let mut lines = vec![topic.title.to_string()];

@@ -1,3 +1,4 @@
+mod alerts;
 mod blocks;
 
 use super::*;

@@ -101,7 +101,7 @@ pub struct PendingFencing {
     pub summary: Text,
     /// How far the fencing has got.
     pub progress: Text,
-    /// The safe next step, once an attempt has failed or while maintenance mode prevents one.
+    /// The safe next step, once an attempt has failed or while the cluster manages no resource and so makes none.
     pub remedy: Option<Remedy>,
     /// The step that corrupts data if the node is still running.
     pub last_resort: Option<Remedy>,

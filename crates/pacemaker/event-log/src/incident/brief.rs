@@ -10,8 +10,10 @@ use crate::history::duration;
 use crate::one_line;
 
 const SUBJECT_CHARS_MAX: usize = 80;
-/// The most services, and the most causes, that a sentence names.
-const NAMED_MAX: usize = 3;
+/// The beginning of a cause is of no use in a subject unless this much of it fits.
+const CUT_CAUSE_CHARS_MIN: usize = 40;
+/// The most services, causes or locations that a sentence names.
+pub(super) const NAMED_MAX: usize = 3;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Brief {
@@ -78,7 +80,7 @@ struct ShortCause<'a> {
 impl Incident {
     #[must_use]
     pub fn brief(&self, now_ms: i64) -> Brief {
-        let mut place = self.place();
+        let mut place = self.location();
         if let Some(aftermath) = self.aftermath() {
             place = text!("{place}; {aftermath}", "{place:#}; {aftermath:#}");
         }
@@ -96,16 +98,18 @@ impl Incident {
     /// The headline as the subject of a message. If that is too long, it has the most complete form of the cause that fits.
     #[must_use]
     pub fn subject(&self, label: &str, now_ms: i64) -> String {
-        let impact = self.impact(now_ms);
+        let impact = one_line(&format!("{label}: {}", self.impact(now_ms)));
         let mut forms = vec![one_line(&format!("{label}: {}", self.headline(now_ms)))];
         if let Some(ShortCause { node, words }) = self.short_cause() {
             let unnamed = node.filter(|node| !words.contains(node));
-            forms.extend(unnamed.map(|node| one_line(&format!("{label}: {impact} ({node}: {words})"))));
-            forms.push(one_line(&format!("{label}: {impact} ({words})")));
+            forms.extend(unnamed.map(|node| one_line(&format!("{impact} ({node}: {words})"))));
+            forms.push(one_line(&format!("{impact} ({words})")));
         }
-        // A second copy implies the split.
-        if self.is_split {
-            forms.push(one_line(&format!("{label}: {impact}")));
+
+        // The last form is cut if none fits.
+        if impact.chars().count() + CUT_CAUSE_CHARS_MIN > SUBJECT_CHARS_MAX {
+            forms.push(impact);
+            forms.extend(self.short_duplicate_impact().map(|impact| one_line(&format!("{label}: {impact}"))));
         }
         if let Some(subject) = forms.iter().find(|it| it.chars().count() <= SUBJECT_CHARS_MAX) {
             return subject.clone();
@@ -115,6 +119,14 @@ impl Incident {
         shortest.chars().take(SUBJECT_CHARS_MAX - "...".len()).collect::<String>() + "..."
     }
 
+    /// The services that have run twice, without their roles and nodes. An open incident may have a more urgent impact.
+    fn short_duplicate_impact(&self) -> Option<String> {
+        let ids = Vec::from_iter(self.duplicates.iter().filter_map(|it| it.resource.as_ref()));
+        let names = self.with_verb(&ids, "was", "were");
+        (!ids.is_empty() && !self.is_open())
+            .then(|| format!("{names} found on several nodes at the same time"))
+    }
+
     fn short_cause(&self) -> Option<ShortCause<'_>> {
         if let Trigger::NodeLost { nodes, quorum_lost: true } = &self.trigger
             && (!self.is_open() || self.waits.contains(&Wait::Quorum))
@@ -122,7 +134,9 @@ impl Incident {
             return Some(ShortCause { node: None, words: format!("no quorum without {}", nodes.join(", ")) });
         }
 
-        let lasting = self.lasting_problems().find(|it| it.detail.is_some() || it.resource.is_none());
+        // A possible split is the impact, and the loss of its node is the cause.
+        let mut causes = self.lasting_problems().filter(|it| !it.is_possible_split());
+        let lasting = causes.find(|it| it.detail.is_some() || it.resource.is_none());
         if let Some(problem) = lasting {
             return self.short_problem(problem);
         }
@@ -181,36 +195,6 @@ impl Incident {
 
         let causes = self.present_causes().into_iter().take(NAMED_MAX);
         causes.reduce(|list, next| text!("{list}; {next}", "{list:#}; {next:#}")).unwrap_or_default()
-    }
-
-    /// The place of the service that matters most, which is one that is down or else an address, and of those beside it.
-    fn place(&self) -> Text {
-        let Some(main) = self.places.values().min_by_key(|it| (!it.nodes.is_empty(), it.address.is_none()))
-        else {
-            return text!("no location is recorded", "no consta ninguna ubicación");
-        };
-
-        let mut names = Vec::new();
-        for (id, place) in self.places.iter().filter(|(_, it)| it.nodes == main.nodes) {
-            names.push(place.address.as_ref().map_or_else(|| id.clone(), |ip| format!("{id} ({ip})")));
-        }
-        if !main.nodes.is_empty() {
-            let names = self.with_verb(&names, "runs", "run");
-            let nodes = Text::list(&main.nodes);
-            return text!("{names} on {nodes}", "{names:#} en {nodes:#}");
-        }
-
-        let names = self.with_verb(&names, "is", "are");
-        if main.is_kept {
-            return text!("{names} kept in place", "{names:#} sin traslado");
-        }
-        if self.waits.contains(&Wait::Quorum) || main.may_run_elsewhere || self.may_be_split() {
-            return text!(
-                "{names} not in service in this partition",
-                "{names:#} sin servicio en esta partición"
-            );
-        }
-        text!("{names} not in service on any node", "{names:#} sin servicio en ningún nodo")
     }
 
     /// What was left to repair when it ended.

@@ -91,14 +91,8 @@ impl Incident {
         let unavailable: BTreeSet<&str> = self.unavailable().collect();
         let (failing, down): (Vec<_>, Vec<_>) =
             unavailable.into_iter().partition(|id| self.places.get(*id).is_some_and(|it| it.is_kept));
-        let is_out_of_sight = |id: &&str| self.places.get(*id).is_some_and(|it| it.may_run_elsewhere);
-        if !down.is_empty() && (self.may_be_split() || down.iter().all(is_out_of_sight)) {
-            let names = Text::list(&down);
-            return Some(text!("{names} may be down", "{names:#} quizá sin servicio"));
-        }
         if !down.is_empty() {
-            let down = self.with_verb(&down, "is", "are");
-            return Some(text!("{down} down", "{down:#} sin servicio"));
+            return Some(self.present_outage(down));
         }
 
         if !failing.is_empty() {
@@ -112,6 +106,25 @@ impl Incident {
             return Some(text!("the address of {id} is in use twice", "la dirección de {id} está duplicada"));
         }
         self.problems.iter().find(|it| matches!(it.reason, Reason::Flapping { .. })).map(Problem::summary)
+    }
+
+    /// A service that is not confirmed stopped may still be serving its clients.
+    fn present_outage(&self, unavailable: Vec<&str>) -> Text {
+        let may_work = |id: &&str| {
+            self.may_be_split()
+                || self.places.get(*id).is_some_and(|it| it.may_run_elsewhere || it.may_run_on.is_some())
+        };
+        let (doubtful_ids, down_ids): (Vec<_>, Vec<_>) = unavailable.into_iter().partition(may_work);
+
+        let names = self.with_verb(&down_ids, "is", "are");
+        let down = text!("{names} down", "{names:#} sin servicio");
+        let names = self.with_verb(&doubtful_ids, "may", "may");
+        let doubtful = text!("{names} be down", "{names:#} quizá sin servicio");
+        match (&down_ids[..], &doubtful_ids[..]) {
+            (_, []) => down,
+            ([], _) => doubtful,
+            _ => text!("{down}, and {doubtful}", "{down:#}, y {doubtful:#}"),
+        }
     }
 
     /// The impact of a fault despite which the services work.

@@ -5,6 +5,7 @@
 mod brief;
 mod impact;
 pub mod legacy;
+mod location;
 mod present;
 mod report;
 pub mod table;
@@ -98,6 +99,12 @@ pub struct Place {
     /// The observer is cut off from an unfenced node, which may have the address.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_run_elsewhere: bool,
+    /// It works on no node, but is not confirmed stopped on this one, which is unclean or has failed to stop it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub may_run_on: Option<String>,
+    /// The id of another incident in which it is down.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub separate_outage: Option<String>,
     /// Another node could take the service over.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_spare: bool,
@@ -352,7 +359,8 @@ impl Incident {
     /// The ids of the resources that it concerns.
     #[must_use]
     pub fn services(&self) -> BTreeSet<&str> {
-        let troubled = self.problems.iter().chain(&self.cause).filter_map(|it| it.resource.as_deref());
+        let problems = self.problems.iter().chain(&self.cause).chain(&self.duplicates);
+        let troubled = problems.filter_map(|it| it.resource.as_deref());
         let failed = self.failures.iter().map(|it| it.resource.as_str());
         troubled.chain(failed).chain(self.outages.iter().map(|it| it.resource.as_str())).collect()
     }

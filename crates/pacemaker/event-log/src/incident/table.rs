@@ -47,7 +47,9 @@ impl Claim {
         let subject = match (&problem.reason, &problem.resource) {
             (Reason::FenceDeviceFailed | Reason::Unfenceable, _) => Subject::Fencing,
             (_, Some(id)) => Subject::Resource(id.clone()),
-            (Reason::NodeOffline | Reason::NodeUnclean, _) => Subject::Node(node()),
+            (Reason::NodeOffline | Reason::NodeUnclean | Reason::PossibleSplit { .. }, _) => {
+                Subject::Node(node())
+            }
             (Reason::DiskFull { .. } | Reason::NodeUnhealthy, _) => Subject::Host(node()),
             (Reason::LinkDown { .. }, _) => Subject::Links,
             _ => Subject::Quorum,
@@ -143,6 +145,14 @@ impl Row {
         self.deliveries.values().any(|delivery| delivery.sent.is_some())
     }
 
+    /// Takes the later of the two records for each target.
+    pub fn add_deliveries(&mut self, other: &Row) {
+        for (target, delivery) in &other.deliveries {
+            let own = self.deliveries.entry(target.clone()).or_default();
+            *own = delivery.max(own).clone();
+        }
+    }
+
     /// A short id for each remedy, and for each failed start that a remedy asks to repair.
     /// It is empty while the cluster is working on all problems itself.
     #[must_use]
@@ -209,10 +219,7 @@ impl Table {
             if older.version() >= row.version() {
                 std::mem::swap(&mut older, &mut row);
             }
-            for (target, delivery) in older.deliveries {
-                let own = row.deliveries.entry(target).or_default();
-                *own = delivery.max(own.clone());
-            }
+            row.add_deliveries(&older);
         }
 
         let key = (row.sequence, &row.incident.id);

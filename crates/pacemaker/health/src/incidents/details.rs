@@ -92,7 +92,10 @@ impl Details {
         own.make_contiguous().sort_by_key(|it| matches!(it.event, Event::AgentOutput { .. }));
 
         for entry in own {
-            if is_new && let Some(trigger) = self.trigger_of(&entry.event) {
+            if is_new
+                && !only_permits_start(row, &entry.event)
+                && let Some(trigger) = self.trigger_of(&entry.event)
+            {
                 set_trigger(&mut row.incident, trigger, entry.at_ms);
             }
             record(&mut row.incident, &entry, is_new);
@@ -187,6 +190,14 @@ impl Details {
 fn is_continuation(decision: &Decision) -> bool {
     decision.epochs.is_none()
         && decision.actions.iter().all(|it| matches!(it.verb, Verb::Start | Verb::Promote))
+}
+
+/// Whether the change of an attribute has only let the services of a row start, although it has moved another resource.
+fn only_permits_start(row: &Row, event: &Event) -> bool {
+    let Event::Decided(decision) = event else { return false };
+    let mut own = decision.actions.iter().filter(|it| row.has(&Subject::Resource(it.subject.clone())));
+    matches!(decision.occasion, Occasion::Attribute { .. })
+        && own.all(|it| matches!(it.verb, Verb::Start | Verb::Promote))
 }
 
 pub(super) fn acts_on(row: &Row, decision: &Decision) -> bool {

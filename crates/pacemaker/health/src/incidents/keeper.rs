@@ -2,7 +2,7 @@
 //!
 //! A row has claims, and ends when the health has had no problem for any of them for a moment. A failure that was recovered
 //! between two assessments of the health makes a claim too. Once a row has been sent as a warning, it takes no critical claim,
-//! so an outage is always a new alert. The second copy of an address in a split is the exception.
+//! so an outage is always a new alert. The second copy of a service in a split is the exception.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -150,6 +150,11 @@ impl Keeper {
                 if row.incident.outages.is_empty() || has_interrupted(row, &outage.resource) {
                     row.incident.concurrent_outage.get_or_insert_with(|| id.clone());
                 }
+                if let Some(place) =
+                    row.incident.places.get_mut(&outage.resource).filter(|_| outage.is_ongoing())
+                {
+                    place.separate_outage = Some(id.clone());
+                }
             }
         }
     }
@@ -247,8 +252,9 @@ impl Keeper {
             Event::Fenced { action, .. } if FenceAction::parse(action) == Some(FenceAction::On) => Vec::new(),
             Event::Lost { node, .. } | Event::Fenced { node, failure: None, .. } => {
                 let own = self.outages.all().filter(|it| it.from_node == *node);
-                // The loss of a node also holds up each move or restart that is under way.
-                let delayed = self.outages.interruptions().filter(|_| !health.withdrawn_nodes.contains(node));
+                // The loss of a node also holds up each move or restart that is under way. Its fencing ends that wait.
+                let holds_up = matches!(event, Event::Lost { .. }) && !health.withdrawn_nodes.contains(node);
+                let delayed = self.outages.interruptions().filter(|_| holds_up);
                 let hit = own.chain(delayed);
                 std::iter::once(of_node(node)).chain(hit.map(|it| outage_claim(&it.resource))).collect()
             }
@@ -287,11 +293,17 @@ impl Keeper {
     }
 
     fn claim_findings(&mut self, rows: &mut Vec<Row>, findings: &[Judged<'_>], step: &mut Step<'_>) {
-        // A second copy of an address shows that the loss of a node is a split, which stays one incident.
-        for finding in findings.iter().filter(|it| it.is_due && it.problem.reason == Reason::MayRunTwice) {
+        // The second copies in a split belong to the loss of the node, which stays one incident.
+        for finding in findings {
+            let is_loss = |row: &&mut Row| match finding.problem.reason {
+                Reason::MayRunTwice => {
+                    finding.is_due && matches!(row.incident.trigger, Trigger::NodeLost { .. })
+                }
+                Reason::PossibleSplit { .. } => row.has(&finding.claim.subject),
+                _ => false,
+            };
             let is_claimed = rows.iter().any(|row| row.claims.contains(&finding.claim));
-            let loss = rows.iter_mut().rfind(|row| matches!(row.incident.trigger, Trigger::NodeLost { .. }));
-            if let Some(row) = loss.filter(|_| !is_claimed) {
+            if let Some(row) = rows.iter_mut().rfind(is_loss).filter(|_| !is_claimed) {
                 row.claims.push(finding.claim.clone());
             }
         }
@@ -338,6 +350,14 @@ impl Keeper {
             let is_known = |row: &Row| row.incident.duplicates.iter().any(|it| it.is_like(problem));
             for row in rows.iter_mut().filter(|row| is_meant(row) && !is_known(row)) {
                 row.incident.duplicates.push(problem.clone());
+            }
+
+            // The incident lasts until one copy is left, so that its end can name the node.
+            let is_claimed = rows.iter().any(|row| row.claims.contains(&claim));
+            if let Some(row) =
+                rows.iter_mut().rfind(|row| !is_claimed && is_meant(row) && self.may_worsen(row))
+            {
+                row.claims.push(claim);
             }
         }
 

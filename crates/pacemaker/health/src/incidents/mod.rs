@@ -375,6 +375,11 @@ impl Incidents {
             self.gap = None;
         }
         if let Some(checkpoint) = update.checkpoint.filter(|_| !self.is_keeper()) {
+            // A decision that has been carried out must not explain the loss that makes this node the keeper.
+            self.events.retain(|entry| match &entry.event {
+                Event::Decided(decision) => checkpoint.is_under_way(decision),
+                _ => true,
+            });
             self.keeper =
                 Keeper::continuing(Outages::restore(checkpoint, behind_ms.unwrap_or(0), now.wall_ms));
         }
@@ -539,18 +544,23 @@ impl Incidents {
         let Some(known) = known.filter(|it| splits::observers(it) != splits::observers(&row)) else {
             return self.table.merge(row);
         };
+        // A side may deliver its alert while the rows are being united. Without that record, the alert would never end.
         if splits::observers(known).is_superset(&splits::observers(&row)) {
-            return;
+            return known.add_deliveries(&row);
         }
 
         let is_united = splits::observers(&row).is_superset(&splits::observers(known));
-        let united = if is_united { row.clone() } else { splits::unite(known, &row) };
+        let mut united = if is_united { row.clone() } else { splits::unite(known, &row) };
+        united.add_deliveries(known);
+        let has_late_delivery = united.deliveries != row.deliveries;
         let own = std::mem::replace(known, united.clone());
         for view in [own, row].iter().filter(|it| it.incident.observer != united.incident.observer) {
             self.supersede(view, &united);
         }
         if !is_united {
             self.commit(united);
+        } else if has_late_delivery {
+            self.send_rows(&[united]);
         }
     }
 

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use base::FenceAction;
+use event_log::decision::{Decision, Verb};
 use event_log::history::{Interval, OPEN, Outage};
 use event_log::{Active, Entry, Event};
 use serde::{Deserialize, Serialize};
@@ -53,6 +54,14 @@ struct Service {
 /// What a keeper passes on to its successor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Checkpoint(BTreeMap<String, Service>);
+
+impl Checkpoint {
+    /// Whether a decision fences a node, or concerns a service that is still down.
+    pub fn is_under_way(&self, decision: &Decision) -> bool {
+        let is_down = |id: &String| self.0.get(id).is_some_and(|it| it.outage.is_some());
+        decision.actions.iter().any(|it| it.verb == Verb::Fence || is_down(&it.subject))
+    }
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Outages {

@@ -62,10 +62,10 @@ fn named(kind: &ReasonKind) -> Vec<&str> {
         ReasonKind::Colocation(colocation) => vec![&colocation.dependent, &colocation.primary],
         ReasonKind::Dependent { resource, .. }
         | ReasonKind::InheritedBan { resource, .. }
-        | ReasonKind::OrderedAfter { resource }
+        | ReasonKind::OrderedAfter { resource, .. }
         | ReasonKind::OrderedAfterDisabled { resource }
         | ReasonKind::OrderedAfterPromotion { resource }
-        | ReasonKind::ColocatedWithBlocked { resource } => vec![resource],
+        | ReasonKind::ColocatedWithBlocked { resource, .. } => vec![resource],
         _ => Vec::new(),
     }
 }

@@ -258,3 +258,39 @@ fn a_failed_start_is_left_to_repair_only_until_its_cleanup() {
         assert_eq!(dc.last_news().ends_with("start of a failed on n1"), is_left, "{}", dc.last_news());
     }
 }
+
+#[test]
+fn an_attribute_that_has_only_let_a_service_start_is_not_the_trigger_of_its_failure() {
+    let mut dc = Dc::new(Options::default());
+    dc.note(entry(json!({
+        "event": "decided", "occasion": {"kind": "attribute", "node": "n1", "name": "uplink", "to": "1"},
+        "actions": [{"verb": "start", "subject": "a", "to": "n1"}, {"verb": "move", "subject": "device", "from": "n1"}],
+    })));
+    dc.note(operation("a", "start", "n1", Some("no space")));
+    assert_eq!(dc.run(&down(), 10), [Critical]);
+    assert_eq!(dc.sent[0].row.incident.first_fault().english, "start of a failed on n1: no space");
+}
+
+#[test]
+fn a_new_keeper_does_not_blame_a_decision_that_its_predecessor_has_carried_out() {
+    let mut dc = Dc::new(Options::default());
+    let mut successor = Incidents::new(dc.now, "n1".into(), "next".into(), Stored::default());
+    let decision = json!({
+        "event": "decided", "occasion": {"kind": "attribute", "node": "n1", "name": "load", "to": "9"},
+        "actions": [{"verb": "move", "subject": "a", "from": "n1", "to": "n2"}],
+    });
+    successor.handle_event(dc.now, entry(decision));
+
+    dc.run(&pair(["", "a:start:0"]), 2);
+    for update in std::mem::take(&mut dc.updates) {
+        successor.handle_update(dc.now, "n2", Update { now_ms: dc.now.wall_ms, ..update });
+    }
+    dc.elect(successor);
+
+    dc.note(loss_of_holder());
+    dc.note(operation("a", "start", "n1", None));
+    dc.run(&pair(ALONE), 10);
+    let incident = &dc.sent[0].row.incident;
+    assert_eq!(incident.first_fault().english, "node n2 was lost");
+    assert_eq!(incident.decisions, []);
+}

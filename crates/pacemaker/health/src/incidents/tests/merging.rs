@@ -81,3 +81,25 @@ fn tables_are_merged_at_a_join_under_a_dc_that_keeps_none() {
         }
     }
 }
+
+/// The cut-off side reaches the pager just as the split ends, so the other side has already united their rows.
+#[test]
+fn a_late_alert_from_one_side_of_a_split_is_recorded_and_so_gets_its_end() {
+    let side = |observer: &str, lost: &str| {
+        let trigger = Trigger::NodeLost { nodes: vec![lost.into()], quorum_lost: false };
+        Row::new(Incident { observer: Some(observer.into()), ..Incident::new("i".into(), 0, trigger) })
+    };
+    let united = splits::unite(&side("n1", "n2"), &side("n2", "n1"));
+    let mut late = side("n2", "n1");
+    let delivery = late.deliveries.entry("t".into()).or_default();
+    delivery.successes = 1;
+    delivery.sent = Some(Critical);
+
+    for [known, received] in [[&united, &late], [&late, &united]] {
+        let mut dc = Dc::new(Options { is_critical_only: true, ..Options::default() });
+        for row in [known, received] {
+            dc.incidents.handle_update(dc.now, "n2", Update { rows: vec![row.clone()], ..Update::default() });
+        }
+        assert_eq!(dc.run(&pair(HEALTHY), 20), [Info]);
+    }
+}

@@ -660,7 +660,10 @@ fn a_service_that_is_down_in_a_newer_incident_is_not_called_recovered() {
 
     assert_eq!(dc.run(&down(), 10), [Info]);
     let newer = &dc.incidents.table().rows[1].incident.id;
-    dc.assert_report_has(&["a is not in service", &format!("Another outage: incident {newer}")]);
+    dc.assert_report_has(&[
+        &format!("Outcome: a has a separate outage (incident {newer})"),
+        &format!("Another outage: incident {newer}"),
+    ]);
 }
 
 #[test]

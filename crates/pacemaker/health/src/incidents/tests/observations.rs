@@ -137,3 +137,38 @@ fn the_message_after_a_silence_says_that_the_fault_remains() {
         assert_eq!(impact(&dc), expected);
     }
 }
+
+#[test]
+fn a_subject_omits_a_cause_of_which_little_would_fit() {
+    let warning = "another host (52:54:00:1f:00:01) also answers for 192.0.2.100";
+    let contested = [PASSES[0], ("a-check-conflict", "1"), ("a-check-warning", warning)];
+    let mut dc = Dc::new(Options::default());
+    dc.run(&address([&contested, PASSES]), 15);
+    assert_eq!(
+        dc.sent[0].row.incident.subject("WARNING shop", 0),
+        "WARNING shop: the address of a is in use twice"
+    );
+}
+
+#[test]
+fn the_end_of_a_split_says_which_copies_remain() {
+    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
+    for (id, node) in [("app", "nodo2"), ("db", "nodo1"), ("fs", "nodo2")] {
+        let reason =
+            Reason::RunsTwice { nodes: vec!["nodo1".into(), "nodo2".into()], is_promoted: id == "db" };
+        incident.duplicates.push(Problem { resource: Some(id.into()), ..Problem::new(Level::Down, reason) });
+        incident
+            .places
+            .insert(id.into(), event_log::incident::Place { nodes: vec![node.into()], ..Default::default() });
+    }
+    incident.end(event_log::incident::State::Resolved, 0);
+
+    assert_eq!(
+        incident.brief(0).place.english,
+        "db is now promoted only on nodo1; app, fs now run only on nodo2"
+    );
+    assert_eq!(
+        incident.subject("RESOLVED shop", 0),
+        "RESOLVED shop: app, db, fs were found on several nodes at the same time"
+    );
+}

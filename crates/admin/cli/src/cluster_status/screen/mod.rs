@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use base::Role;
 use event_log::history::duration;
 use event_log::incident::Incident;
-use snapshot::health::{Failover, Level};
+use snapshot::health::{Failover, Level, Problem, Reason};
 use snapshot::{CheckState, Node, NodeState, Resource, Severity, Snapshot, State, Topic};
 use status::Remedy;
 
@@ -145,6 +145,7 @@ fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
     let address = primitive.and_then(|it| it.place.address.as_deref());
     let has_role = |role| service.places.iter().any(|it| it.role == role);
     let is_promoted = has_role(Role::Promoted);
+    let is_duplicate = |it: &Problem| matches!(it.reason, Reason::RunsTwice { .. } | Reason::MayRunTwice);
 
     let (style, state) = match (service.state, service.health) {
         (State::Starting, _) => (Style::Yellow, "starting"),
@@ -159,6 +160,8 @@ fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
         (State::Blocked, _) => (Style::Red, "blocked"),
         (State::Unknown, _) => (Style::Red, "unknown"),
         _ if primitive.is_some_and(|it| it.place.may_run_elsewhere) => (Style::Red, "unknown"),
+        _ if primitive.is_some_and(|it| it.place.is_kept) => (Style::Red, "unverified"),
+        _ if snapshot.health.problems_of(&service.id).any(is_duplicate) => (Style::Red, "duplicate"),
         (State::Stopped, _) | (_, Some(Level::Down)) => (Style::Red, "down"),
         _ if !service.is_managed => (Style::Yellow, "unmanaged"),
         (_, Some(Level::Unknown)) => (Style::Yellow, "unknown"),
@@ -279,81 +282,4 @@ fn advise(page: &mut Page, label: &str, remedy: &Remedy) {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Two nodes, with `count` resources on the first, and one that may run nowhere.
-    fn cluster(count: usize, node: &str) -> Snapshot {
-        let mut resources = String::new();
-        let mut history = String::new();
-        for n in 0..count {
-            resources += &format!("<primitive id='r{n}' class='lsb' type='x'/>");
-            history += &format!(
-                "<lrm_resource id='r{n}' class='lsb' type='x'><lrm_rsc_op id='r{n}_last_0' operation='start' \
-                 interval='0' call-id='5' rc-code='0' op-status='0' transition-key='1:1:0:x'/></lrm_resource>"
-            );
-        }
-        let text = format!(
-            "<cib have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\
-             <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
-             <nodes><node id='1' uname='{node}'/><node id='2' uname='n2'/></nodes>\
-             <resources>{resources}<primitive id='db' class='lsb' type='x'/></resources><constraints>\
-             <rsc_location id='ban' rsc='db' node='{node}' score='-INFINITY'/></constraints></configuration><status>\
-             <node_state id='1' uname='{node}' in_ccm='true' crmd='online' join='member' expected='member'>\
-             <lrm id='1'><lrm_resources>{history}</lrm_resources></lrm></node_state></status></cib>"
-        );
-        Snapshot::new(&xml::Document::parse(&text).unwrap().into(), &Default::default()).unwrap()
-    }
-
-    #[test]
-    fn a_large_cluster_is_short_and_begins_with_its_outage() {
-        let lines = render(&cluster(500, "n1"), 16, false);
-        let text = lines.join("\n");
-        assert!(
-            lines.len() < 45 && lines[0] == "Health: down" && lines[3].starts_with("db       down"),
-            "{text}"
-        );
-        assert!(text.contains("Not shown: 493 running") && text.contains("Next: "), "{text}");
-    }
-
-    #[test]
-    fn a_command_is_never_broken_and_its_note_is_on_another_line() {
-        let id = "r".repeat(70);
-        let mut page = Page { has_colour: false, lines: Vec::new() };
-        advise(&mut page, "Next: ", &Remedy::CleanUpResource(id.clone()));
-        advise(
-            &mut page,
-            "Next: ",
-            &Remedy::Manual(format!("repair it, or lift the ban: pcs resource clear {id}").into()),
-        );
-
-        let expected = [
-            format!("Next: pcs resource cleanup {id}"),
-            "      (after fixing the cause)".into(),
-            "Next: repair it, or lift the ban:".into(),
-            format!("      pcs resource clear {id}"),
-        ];
-        assert_eq!(page.lines, expected);
-    }
-
-    #[test]
-    fn an_unchecked_failover_is_a_warning() {
-        let warns = |count| {
-            render(&cluster(count, "n1"), 16, false).join("\n").contains("Warning: In a cluster of this size")
-        };
-        assert_eq!([2, 1_000].map(warns), [false, true]);
-    }
-
-    #[test]
-    fn long_names_fit_80_columns_and_colour_changes_no_text() {
-        let snapshot = cluster(2, &"n".repeat(90));
-        let lines = render(&snapshot, 16, false);
-        let fits = |line: &str| line.chars().count() <= 80 || line.starts_with("Next: ");
-        assert!(lines.iter().all(|it| fits(it) && !it.contains('\x1b')), "{lines:#?}");
-
-        let coloured = format!("m{}", render(&snapshot, 16, true).join("\n"));
-        let parts: Vec<&str> = coloured.split('\x1b').map(|it| it.split_once('m').unwrap().1).collect();
-        assert!(parts.len() > 1);
-        assert_eq!(parts.concat(), lines.join("\n"));
-    }
-}
+mod tests;
