@@ -5,6 +5,7 @@
 //! `sim overlaps FAULTS FROM TO` run clusters whose faults overlap with slow actions. `sim fingerprints FROM TO [FILE...]`
 //! prints a fingerprint of each seed in each kind of whole cluster, and of each scenario. `sim search SPACE...` runs every
 //! sequence of events within some bounds, `sim histories FROM TO` runs long random ones, and `sim sequence` repeats one.
+//! `sim incidents FROM TO`, `sim displays FROM TO` and `sim splits FROM TO` judge the incidents, the status and the alerts.
 
 use std::process::ExitCode;
 
@@ -42,7 +43,10 @@ fn main() -> ExitCode {
     }
     match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
         ["search", names @ ..] => return search(names),
-        ["histories", from, to] => return histories(from, to),
+        ["histories", from, to] => return range("histories", from, to, cluster_sim::run_history),
+        ["incidents", from, to] => return range("incidents", from, to, cluster_sim::run_incidents),
+        ["displays", from, to] => return range("displays", from, to, cluster_sim::run_displays),
+        ["splits", from, to] => return range("splits", from, to, cluster_sim::run_split),
         ["sequence", nodes, "plain", steps @ ..] => return sequence(nodes, None, steps),
         ["sequence", nodes, "promotable", steps @ ..] => {
             return sequence(nodes, Some(Extra::Promotable), steps);
@@ -94,7 +98,7 @@ fn usage() -> ExitCode {
         "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim overlaps FAULTS SEED | \
          sim overlaps FAULTS FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N | sim remotes N | \
          sim fingerprints FROM TO [FILE...] | sim search quick|full|SPACE... | sim histories FROM TO | \
-         sim sequence NODES plain|promotable|nameless|remote STEP...\n\
+         sim incidents|displays|splits FROM TO | sim sequence NODES plain|promotable|nameless|remote STEP...\n\
          FAULTS is `all`, or some of these with commas between them: {}",
         Fault::ALL.map(Fault::name).join(",")
     );
@@ -150,10 +154,9 @@ fn search(names: &[&str]) -> ExitCode {
     if many("searches", 0, searches.len() as u64, run) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn histories(from: &str, to: &str) -> ExitCode {
+fn range<T>(what: &str, from: &str, to: &str, run: fn(u64) -> Result<T, String>) -> ExitCode {
     let (Ok(from), Ok(to)) = (from.parse(), to.parse()) else { return usage() };
-    let run = |seed| cluster_sim::run_history(seed).map(drop);
-    if many("histories", from, to, run) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if many(what, from, to, |seed| run(seed).map(drop)) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
 fn sequence(nodes: &str, extra: Option<Extra>, steps: &[&str]) -> ExitCode {

@@ -143,6 +143,14 @@ fn each_fault_is_one_incident_with_the_right_trigger() {
     assert!(reports.iter().any(|report| report.shots > 0), "no node was fenced");
 }
 
+/// In seed 52, a service moves as soon as a fencing has ended. In the others, the DC is lost just after an attribute has let
+/// the first service start.
+#[test]
+fn routine_decisions_around_a_loss_are_no_triggers() {
+    let seeds = [33, 52, 92, 93, 97, 136, 138, 147, 149];
+    run_all(0, 9, |index| cluster_sim::run_incidents(seeds[usize::try_from(index).unwrap()]));
+}
+
 #[test]
 fn the_status_and_the_alerts_describe_the_present_faults() {
     let reports = run_all(0, SEEDS / 2, cluster_sim::run_displays);

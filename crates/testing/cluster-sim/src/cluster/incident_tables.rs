@@ -51,6 +51,15 @@ struct Watch {
     health: Health,
 }
 
+/// The votes in Corosync. A pair has `two_node`, with which one vote is a quorum.
+fn votes(nodes: u32) -> health::Votes {
+    health::Votes {
+        quorum: if nodes == 2 { 1 } else { nodes / 2 + 1 },
+        nodes: crate::node_ids(nodes).map(|id| (name(id), 1)).collect(),
+        device: None,
+    }
+}
+
 impl Cluster {
     /// A decision reaches the DC's peers at once, and so sometimes before they have seen its cause.
     pub(super) fn announce_decision(&mut self, dc: NodeId, schedule: &Schedule) {
@@ -90,6 +99,7 @@ impl Cluster {
         if logs.watches.get(&id).is_none_or(|watch| watch.life != host.life) {
             let stored = logs.disks.get(&id).cloned().unwrap_or_default();
             let mut incidents = Incidents::new(now, name(id), host.life.to_string(), stored);
+            incidents.facts_mut().votes = Some(votes(self.nodes));
             let options = Options { rate_limit: Some(3_600), ..Options::default() };
             let channel = Channel::Script { path: "/pager".into() };
             incidents.handle_targets(vec![Target { id: "pager".into(), channel, options, is_enabled: true }]);
