@@ -329,7 +329,7 @@ fn explains(finding: &Finding, problem: &Problem, snapshot: &Snapshot) -> bool {
         (Code::Stopped, Reason::NotRunning | Reason::FenceDeviceFailed) => {
             !finding.is_repeat && problem.resource.as_ref().is_some_and(|id| finding.resources.contains(id))
         }
-        (Code::Blocked, Reason::Unconfirmed)
+        (Code::Blocked, Reason::Unconfirmed | Reason::MissingInstances { .. })
         | (Code::Unmanaged, Reason::NoFailover)
         | (Code::LeftOver, Reason::Pinned) => has_resource(),
         (Code::NoSurvivor, Reason::NoFailover) if finding.is_warning => has_resource(),

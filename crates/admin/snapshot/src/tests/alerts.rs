@@ -115,6 +115,16 @@ fn the_loss_of_an_unfenced_peer_is_critical_until_it_is_known_to_be_off() {
 }
 
 #[test]
+fn a_possible_split_locates_the_services_that_have_stayed_and_those_that_have_moved() {
+    let services = primitives(&["a", "b"]);
+    let mut dc = Dc::new(2, 1);
+    dc.run(&cluster(&services, &[&["a"], &["b"]]));
+    dc.note(lost("n2"));
+    dc.run(&cluster(&services, &[&["a", "b"], &["offline"]]));
+    assert_eq!(dc.alert()[2], "a, b run on n1");
+}
+
+#[test]
 fn a_lost_node_is_critical_only_if_it_could_run_a_second_copy() {
     let level = |nodes, quorum, event: Value, cib: &str| {
         let mut dc = Dc::new(nodes, quorum);
@@ -272,13 +282,17 @@ fn failures_before_a_cleanup_do_not_count_towards_keeps_failing() {
     assert_eq!([keeps_failing(&recovered), keeps_failing(&clean)], [true, false]);
 }
 
+/// Turns the failed start on the first node into a failed stop.
+fn with_failed_stop(cib: &str) -> String {
+    cib.replacen("operation='start' interval='0' call-id='1'", "operation='stop' interval='0' call-id='1'", 1)
+        .replace("operation='stop' interval='0' call-id='2'", "operation='start' interval='0' call-id='0'")
+        .replace("#start_0", "#stop_0")
+}
+
 #[test]
 fn a_service_whose_stop_has_failed_may_still_be_running() {
     let group = format!("<group id='g'>{}</group>", primitives(&["fs", "app"]));
-    let blocked = cluster(&group, &[&["fs:target is busy"], &[]])
-        .replace("operation='stop' interval='0' call-id='2'", "operation='start' interval='0' call-id='0'")
-        .replace("operation='start' interval='0' call-id='1'", "operation='stop' interval='0' call-id='1'")
-        .replace("#start_0", "#stop_0");
+    let blocked = with_failed_stop(&cluster(&group, &[&["fs:target is busy"], &[]]));
     let mut dc = Dc::new(2, 1);
     dc.run(&cluster(&group, &[&["fs", "app"], &[]]));
     dc.fail("stop", "fs", "n1", "target is busy");
@@ -290,6 +304,14 @@ fn a_service_whose_stop_has_failed_may_still_be_running() {
     for text in [status, cause] {
         assert!(text.contains("fs, which is blocked") && !text.contains("cannot start"), "{text}");
     }
+}
+
+#[test]
+fn a_blocked_replica_is_one_block_with_its_cause() {
+    let clone = format!("<clone id='c'>{}</clone>", primitives(&["db"]));
+    let cib = with_failed_stop(&cluster(&clone, &[&["db:target is busy"], &["db"]]));
+    let all = blocks(&Dc::new(2, 1).run(&cib));
+    assert!(matches!(&all[..], [block] if block[1] == "stop of db failed on n1: target is busy"), "{all:?}");
 }
 
 #[test]

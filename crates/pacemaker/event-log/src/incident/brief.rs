@@ -121,7 +121,8 @@ impl Incident {
 
     /// The services that have run twice, without their roles and nodes. An open incident may have a more urgent impact.
     fn short_duplicate_impact(&self) -> Option<String> {
-        let ids = Vec::from_iter(self.duplicates.iter().filter_map(|it| it.resource.as_ref()));
+        let mut ids = Vec::from_iter(self.duplicates.iter().filter_map(|it| it.resource.as_ref()));
+        ids.sort();
         let names = self.with_verb(&ids, "was", "were");
         (!ids.is_empty() && !self.is_open())
             .then(|| format!("{names} found on several nodes at the same time"))

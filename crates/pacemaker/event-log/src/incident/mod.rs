@@ -362,7 +362,15 @@ impl Incident {
         let problems = self.problems.iter().chain(&self.cause).chain(&self.duplicates);
         let troubled = problems.filter_map(|it| it.resource.as_deref());
         let failed = self.failures.iter().map(|it| it.resource.as_str());
-        troubled.chain(failed).chain(self.outages.iter().map(|it| it.resource.as_str())).collect()
+        let interrupted = self.outages.iter().map(|it| it.resource.as_str());
+        let mut ids: BTreeSet<&str> = troubled.chain(failed).chain(interrupted).collect();
+
+        for problem in &self.problems {
+            if let Reason::PossibleSplit { services } = &problem.reason {
+                ids.extend(services.iter().map(String::as_str));
+            }
+        }
+        ids
     }
 
     /// For how long this node cannot tell what was running, up to `now_ms`.
