@@ -375,7 +375,7 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
     let code = match accepted::key(problem) {
         Some(key) => key.code,
         None if problem.reason == Reason::NodeUnclean => Code::Fencing,
-        None if problem.level == Level::Unknown && !problem.is_possible_split() => Code::Unknown,
+        None if problem.level == Level::Unknown => Code::Unknown,
         None => Code::Down,
     };
     let subject = problem.resource.as_deref().or(problem.node.as_deref()).unwrap_or_default();

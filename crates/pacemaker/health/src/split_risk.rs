@@ -36,7 +36,9 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
         }
 
         if !services.is_empty() {
-            health.problems.push(Problem::new(Level::Unknown, Reason::PossibleSplit { services }).on(node));
+            // The services work, and nothing shows a second copy. The risk still comes before the absence that causes it.
+            let problem = Problem::new(Level::Degraded, Reason::PossibleSplit { services }).on(node);
+            health.problems.insert(0, problem);
         }
     }
 }

@@ -92,25 +92,28 @@ fn lost(node: &str) -> Value {
 }
 
 #[test]
-fn the_loss_of_an_unfenced_peer_is_critical_until_it_is_known_to_be_off() {
+fn an_unfenced_peer_may_run_a_second_copy_until_it_is_known_to_be_off() {
     let alone = cluster(&primitives(&["a"]), &[&["a"], &["offline"]]);
     let mut dc = Dc::new(2, 1);
     dc.run(&cluster(&primitives(&["a"]), &[&["a"], &[]]));
     dc.note(lost("n2"));
 
     let status = dc.run(&alone);
-    assert_eq!((status.health.level, status.health.services["a"]), (Level::Down, Level::Degraded));
+    assert_eq!((status.health.level, status.health.services["a"]), (Level::Degraded, Level::Degraded));
     let [block] = &blocks(&status)[..] else { panic!("{:#?}", blocks(&status)) };
     assert_eq!(block[0], "a may also be running on n2");
 
     let [impact, cause, place] = dc.alert();
-    assert_eq!(dc.incident().severity(), Urgency::Critical);
+    assert_eq!(dc.incident().severity(), Urgency::Warning);
     assert_eq!([impact.as_str(), &place], [&block[0], "a runs on n1"]);
     assert!(cause.contains("was not fenced") && cause.contains("pcs stonith confirm n2"), "{cause}");
 
     dc.note(json!({"event": "fenced", "node": "n2", "action": "off", "by": "a human"}));
-    assert_eq!(dc.run(&alone).health.level, Level::Degraded);
-    assert_eq!(dc.incident().severity(), Urgency::Warning);
+    let problems = dc.run(&alone).health.problems;
+    assert!(
+        problems[0].is_missing_node() && !problems.iter().any(|it| it.is_possible_split()),
+        "{problems:?}"
+    );
     assert_eq!(dc.incidents.table().rows.len(), 1);
 }
 
@@ -125,42 +128,39 @@ fn a_possible_split_locates_the_services_that_have_stayed_and_those_that_have_mo
 }
 
 #[test]
-fn a_lost_node_is_critical_only_if_it_could_run_a_second_copy() {
-    let level = |nodes, quorum, event: Value, cib: &str| {
+fn a_split_is_possible_only_if_the_lost_node_would_run_a_second_copy() {
+    let may_be_split = |nodes, quorum, event: Value, cib: &str| {
         let mut dc = Dc::new(nodes, quorum);
         dc.note(event);
-        dc.run(cib).health.level
+        dc.run(cib).health.problems.iter().any(|it| it.is_possible_split())
     };
     let pair = |resources: &str| cluster(resources, &[&["a"], &["offline"]]);
     let service = primitives(&["a"]);
 
-    assert_eq!(level(2, 1, json!({"event": "left", "node": "n2"}), &pair(&service)), Level::Degraded);
-    assert_eq!(level(2, 1, lost("n2"), &pair(&format!("<clone id='c'>{service}</clone>"))), Level::Degraded);
+    assert!(may_be_split(2, 1, lost("n2"), &pair(&service)));
+    assert!(!may_be_split(2, 1, json!({"event": "left", "node": "n2"}), &pair(&service)));
+    assert!(!may_be_split(2, 1, lost("n2"), &pair(&format!("<clone id='c'>{service}</clone>"))));
 
     let address = pair(&service).replace("pacemaker' type='Stateful", "heartbeat' type='IPaddr2");
-    assert_eq!(level(2, 1, lost("n2"), &address), Level::Degraded);
+    assert!(!may_be_split(2, 1, lost("n2"), &address));
 
     let ban = "<constraints><rsc_location id='l' rsc='a' node='n2' score='-INFINITY'/></constraints>";
-    assert_eq!(level(2, 1, lost("n2"), &pair(&service).replace("<constraints/>", ban)), Level::Degraded);
+    assert!(!may_be_split(2, 1, lost("n2"), &pair(&service).replace("<constraints/>", ban)));
 
     let silenced = with_property(&pair(&service), keys::PROPERTY, "node:n2");
-    assert_eq!(level(2, 1, lost("n2"), &silenced), Level::Ok);
+    assert!(!may_be_split(2, 1, lost("n2"), &silenced));
 
     // A minority stops its resources, unless its policy says otherwise.
     let trio = cluster(&service, &[&["a"], &[], &["offline"]]);
     let with_policy =
-        |cib: &str, policy| level(3, 2, lost("n3"), &with_property(cib, "no-quorum-policy", policy));
-    let levels = ["stop", "freeze", "ignore"].map(|policy| with_policy(&trio, policy));
-    assert_eq!(levels, [Level::Degraded, Level::Degraded, Level::Down]);
+        |cib: &str, policy| may_be_split(3, 2, lost("n3"), &with_property(cib, "no-quorum-policy", policy));
+    assert_eq!(["stop", "freeze", "ignore"].map(|policy| with_policy(&trio, policy)), [false, false, true]);
 
     let taken_over = cluster(&service, &[&["a"], &[], &["a"]]).replace(
         "uname='n3' in_ccm='true' crmd='online' join='member'",
         "uname='n3' in_ccm='false' crmd='offline' join='down'",
     );
-    assert_eq!(
-        ["stop", "freeze"].map(|policy| with_policy(&taken_over, policy)),
-        [Level::Degraded, Level::Down]
-    );
+    assert_eq!(["stop", "freeze"].map(|policy| with_policy(&taken_over, policy)), [false, true]);
 }
 
 #[test]

@@ -99,7 +99,9 @@ impl Incident {
             return Some(failing_everywhere(&Text::list(&failing)));
         }
 
-        if let Some(problem) = self.problems.iter().find(|it| it.level > Level::Degraded) {
+        if let Some(problem) =
+            self.problems.iter().find(|it| it.level > Level::Degraded || it.is_possible_split())
+        {
             return Some(problem.summary());
         }
         if let Some((id, _)) = self.places.iter().find(|(_, it)| it.is_contested && self.is_open()) {

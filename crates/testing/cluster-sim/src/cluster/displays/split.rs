@@ -80,18 +80,20 @@ impl Cluster {
         Ok(())
     }
 
-    /// Either side may be the only one that reaches a person, so both must treat the split as urgent.
+    /// Either side may be the only one that reaches a person, so both must name the risk of a second copy.
     fn judge_lasting_split(&self) -> Result<(), String> {
+        const RISK: &str = "may also be running on";
+
         for id in node_ids(self.nodes) {
             let status = self.status(id)?;
-            if status.level != health::Level::Down {
+            if !status.blocks.first().is_some_and(|block| block.text.contains(RISK)) {
                 return Err(format!("with two primaries, {} shows {status:?}", name(id)));
             }
         }
 
         let messages = &self.event_logs.as_ref().ok_or("no event logs")?.messages;
         match messages.last() {
-            Some(due) if due.severity == Severity::Critical => Ok(()),
+            Some(due) if due.row.incident.headline(0).contains(RISK) => Ok(()),
             last => Err(format!("with two primaries, the last message is {last:?}")),
         }
     }
