@@ -100,8 +100,8 @@ fn closing_colocations(board: &Board<'_>, reached: Vec<Unit>) -> BTreeSet<Coloca
     closing
 }
 
-/// Whether a unit may do without the primary that closes its loop. A managed primitive or group follows it, so the two cannot run
-/// apart. Existing clusters rely on the stop of a whole group to stop its dependents, but not to demote them.
+/// Whether a unit may do without the primary that closes its loop. As with Pacemaker, that includes an unmanaged or blocked one, which
+/// then stays behind. Existing clusters rely on the stop of a whole group to stop its dependents, but not to demote them.
 fn is_dispensable(board: &Board<'_>, unit: Unit, link: &Link) -> bool {
     let colocation = board.placement.colocation(link.colocation);
     let primary = board.state.resource(colocation.primary);
@@ -109,7 +109,6 @@ fn is_dispensable(board: &Board<'_>, unit: Unit, link: &Link) -> bool {
     colocation.is_explicit()
         && matches!(link.other, Unit::Single(_))
         && primary.parent.is_none()
-        && !board.state.is_stuck_in(colocation.primary, Role::Started)
         && (primary.is_primitive() || unit.role().is_some() || nodes.count() > 0)
 }
 

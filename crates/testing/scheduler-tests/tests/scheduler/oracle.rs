@@ -103,8 +103,14 @@ fn no_reference_architecture_fails_over_worse_than_with_pacemaker() {
     if test_support::has_upstream(&[&reference]) {
         let events = r"^(lose n1|standby n1|ban \S+ n1|revoke \S+|set n1 pingd 0)$";
         assert_passes("runner", &[&reference, "--events", events]);
-        // An unmanaged database must not keep its address running without quorum.
-        let case = "unmanage pg-clone; lose n2 + lose n3";
-        assert_passes("runner", &[&reference, "postgresql-paf", "--replay", case]);
+        for (architecture, case) in [
+            // An unmanaged database must not keep its address running without quorum.
+            ("postgresql-paf", "unmanage pg-clone; lose n2 + lose n3"),
+            // An unmanaged or blocked address in a loop of colocations neither prevents a failover nor reverses it.
+            ("drbd-follows-address", "unmanage vip; standby n1"),
+            ("drbd-follows-address", "fail vip n1 + stop fails vip n1; unmanage fs"),
+        ] {
+            assert_passes("runner", &[&reference, architecture, "--replay", case]);
+        }
     }
 }

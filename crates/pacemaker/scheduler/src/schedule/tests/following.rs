@@ -321,11 +321,14 @@ fn a_loop_of_colocations_stops_only_with_the_whole_of_its_first_group() {
     }
 }
 
-/// Pacemaker starts `b` on `n2`, against both constraints.
+/// The expectation is that of Pacemaker 3.0.
 #[test]
-fn a_loop_of_colocations_starts_nothing_apart_from_its_unmanaged_first_resource() {
+fn a_loop_of_colocations_fails_over_without_its_unmanaged_first_resource() {
     let example = Example::default().running("a", "is-managed=false").running("b", "").ban("b", "n1");
-    assert_eq!(calls(&example.colocate("a", "b").colocate("b", "a").schedule()), ["stop b n1"]);
+    assert_eq!(
+        calls(&example.colocate("a", "b").colocate("b", "a").schedule()),
+        ["start b n2", "stop b n1"]
+    );
 }
 
 #[test]
