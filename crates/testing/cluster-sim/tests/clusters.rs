@@ -321,6 +321,10 @@ fn regression_seeds() {
             "a node stood still when it was its turn to fence the other one, and did so in that one's turn",
         ),
         (18_264, "a node that wanted to leave lost its engine before it had stopped anything"),
+        (
+            cluster_sim::STATEFUL_SEEDS + 111,
+            "a node that had stalled demoted its instance again after the DC had done so",
+        ),
         (7_454, "a fence agent that had failed was tried again after its target had come back"),
     ] {
         let outcome = cluster_sim::run_cluster(seed, None);

@@ -64,6 +64,13 @@ impl Controller {
         }
     }
 
+    /// Call before this node executes an action of a transition that runs on the node `from`.
+    pub fn note_action(&mut self, from: NodeId) {
+        if from != self.cx.config.id {
+            self.quorum_loss.yield_to_dc(&self.cx, &mut self.transitions);
+        }
+    }
+
     /// A result of an operation that was sent to us directly.
     pub fn handle_result(&mut self, env: &Env<'_>, result: &OperationResult) {
         if self.is_dc() {

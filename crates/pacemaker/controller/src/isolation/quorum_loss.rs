@@ -6,7 +6,7 @@
 //! ([`delay_takeover`]).
 //!
 //! A node that stalled while the others continued had no quorum either, and learns that when it rejoins. It immediately
-//! stops the resources that they may have started, without waiting for their DC.
+//! stops the resources that they may have started, until their DC sends it an action or accepts it.
 
 use base::{NodeId, Task};
 use cib_model::ClusterOptions;
@@ -104,12 +104,18 @@ impl QuorumLoss {
         self.scheduler_run = Some(transitions.run_scheduler(&mut cx.out));
     }
 
-    /// The DC has had this node stop the resources that run elsewhere and has accepted it, so the DC is in control again.
-    pub fn end_pause(&mut self, cx: &Context, transitions: &mut Transitions) {
+    /// Leaves the remaining stops after a stall to the DC, which knows what has been taken over. If both went on, their
+    /// actions would interleave, and an instance could be demoted after the notification that its demotion is complete.
+    pub fn yield_to_dc(&mut self, cx: &Context, transitions: &mut Transitions) {
         if self.is_after_pause && cx.quorum.is_held() {
             self.scheduler_run = None;
             transitions.discard(Purpose::QuorumLoss);
         }
+    }
+
+    /// The DC has had this node stop the resources that run elsewhere and has accepted it, so the DC is in control again.
+    pub fn end_pause(&mut self, cx: &Context, transitions: &mut Transitions) {
+        self.yield_to_dc(cx, transitions);
         self.is_after_pause = false;
     }
 

@@ -119,7 +119,7 @@ impl Pacemaker {
                     && !self.shared.controller.is_dc() => {}
             ("clear_failcount", _) => self.clear_failures(root),
             ("lrm_invoke", "tengine") => self.direct_results(root),
-            ("lrm_invoke", _) => self.invoke(root),
+            ("lrm_invoke", _) => self.invoke(node, root),
             ("ping", to) => {
                 controller_service::answer_ping(&self.shared, &mut self.clients, &mut effects, root, to)
             }
@@ -168,8 +168,10 @@ impl Pacemaker {
     }
 
     /// An action of the DC.
-    fn invoke(&mut self, message: Element<'_>) {
+    fn invoke(&mut self, from: NodeId, message: Element<'_>) {
         let Some(op) = body(message) else { return };
+        self.shared.controller.note_action(from);
+
         // A DC may have this node stop resources before it lets it join, and then waits for the results.
         if self.has_corosync() {
             self.call(|core, effects| core.resources.release_results(&core.shared, effects));
