@@ -199,9 +199,8 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
             });
         }
 
-        // The followers of a group that cannot run still count for a promotion, so that the loss of the group demotes nothing.
-        let is_passed_over =
-            matches!(unit, Unit::Promoted(_)) && board.state.resource(follower.resource()).parent.is_some();
+        // As with Pacemaker, the followers of one that cannot run still count for a promotion, so that its loss demotes nothing.
+        let is_passed_over = matches!(unit, Unit::Promoted(_));
         if is_new && (is_granted || is_passed_over) {
             links += board.relations.dependents(follower).len();
             if path.optional_links < OPTIONAL_LINKS_MAX && path.reversals < REVERSALS_MAX {

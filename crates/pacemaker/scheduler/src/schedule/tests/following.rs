@@ -34,6 +34,22 @@ fn the_ban_of_an_unmanaged_follower_causes_no_takeover() {
     }
 }
 
+/// The expectations are those of Pacemaker 3.0.
+#[test]
+fn a_preference_reaches_the_promotion_through_a_follower_that_can_run_nowhere() {
+    for (score, moves) in [("score='500'", true), ("score='0'", false)] {
+        let example = Example::default()
+            .primitive("fs", "")
+            .primitive("web", "")
+            .with_promoted_db("fs", "INFINITY")
+            .colocate("web", "fs")
+            .locate("web", "n2", score)
+            .ban("fs", "n1")
+            .ban("fs", "n2");
+        assert_eq!(has(&example.schedule(), "db_promote_0 n2"), moves, "{score}");
+    }
+}
+
 #[test]
 fn the_ban_of_a_follower_that_can_run_nowhere_causes_no_takeover() {
     let example = Example::default()
