@@ -341,10 +341,7 @@ fn a_loop_of_colocations_stops_only_with_the_whole_of_its_first_group() {
 #[test]
 fn a_loop_of_colocations_fails_over_without_its_unmanaged_first_resource() {
     let example = Example::default().running("a", "is-managed=false").running("b", "").ban("b", "n1");
-    assert_eq!(
-        calls(&example.colocate("a", "b").colocate("b", "a").schedule()),
-        ["start b n2", "stop b n1"]
-    );
+    assert_eq!(calls(&example.colocate("a", "b").colocate("b", "a").schedule()), ["start b n2", "stop b n1"]);
 }
 
 #[test]

@@ -97,6 +97,18 @@ fn a_stalled_node_needs_no_dc_to_stop_exclusive_resources() {
     }
 }
 
+/// The node and the DC both decide to demote the instance. Either can be the first, and the slow notification makes them overlap.
+#[test]
+fn the_instance_of_a_stalled_node_is_demoted_once() {
+    let text =
+        "nodes 3\npromotable store\nslow store notify 1s\nat rest\nfreeze n1\nafter 10s\nwake n1\nafter 4s\n";
+    for seed in 0..4 {
+        let log = scenario::played(text, seed).unwrap().told();
+        let demotions = log.matches("local execution of demote operation for store on n1").count();
+        assert_eq!(demotions, 1, "seed {seed}\n{log}");
+    }
+}
+
 #[test]
 fn a_corosync_restart_moves_nothing() {
     for seed in 0..4 {
