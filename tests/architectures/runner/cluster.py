@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import NamedTuple, TypeVar
 
 from .description import Architecture, Overrides, Settings, attributes, of_owner, pairs, section
@@ -78,11 +79,11 @@ class Action:
     def meta(self, name: str, default: str = "") -> str:
         return self.variables.get(f"CRM_meta_{name}", default)
 
-    @property
+    @cached_property
     def interval(self) -> int:
         return int(self.meta("interval", "0"))
 
-    @property
+    @cached_property
     def label(self) -> str:
         task = {
             "notify": f"{self.meta('notify_type')}-{self.meta('notify_operation')}",
