@@ -11,6 +11,13 @@ use crate::{scripts, soak, twin};
 /// The Debian releases that the packages are made for.
 const DEBIAN_SUITES: [&str; 2] = ["bookworm", "trixie"];
 
+/// The package tests that run on one release only. They use the build machine's tools, or they take long and need only
+/// parts of the system that other tests cover on both releases.
+const ONLY_ON: [(&str, &[&str]); 2] = [
+    ("bookworm", &["size", "unprivileged", "lintian", "rpm", "dnf", "zypper", "el9", "rolling-paf"]),
+    ("trixie", &["life", "playbook", "rolling-haproxy"]),
+];
+
 /// The seeds of each generator that the scheduler's oracle gets.
 const ORACLE_SEEDS: u64 = 250;
 
@@ -65,7 +72,9 @@ fn of_packages(repository: &Path) -> Result<Vec<Part>, String> {
         .ok_or("tests/packages/check cannot list its parts")?;
     let mut parts = Vec::new();
     for suite in DEBIAN_SUITES {
-        for name in checks.split_whitespace() {
+        let runs_elsewhere =
+            |name: &&str| ONLY_ON.iter().any(|(on, names)| *on != suite && names.contains(name));
+        for name in checks.split_whitespace().filter(|name| !runs_elsewhere(name)) {
             let mut check = Command::new("tests/packages/check");
             check.env("SUITE", suite).arg(name).arg(repository).arg(target());
             let name = format!("packages/{suite}/{name}");
