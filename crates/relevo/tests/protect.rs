@@ -111,14 +111,23 @@ fn existing_devices_are_enabled_and_tested() {
     c.shorten_detection();
     let test = |node: &str| format!("relevo protect --test {node}.example.com");
     says(&c, &format!("{} --yes", test("nodo2")), 1, &["Fencing is disabled"]);
-    let map = "nodo1.example.com:nodo1;nodo2.example.com:nodo2";
-    c.ok("nodo1", &format!("pcs stonith create plugs fence_lab pcmk_host_map='{map}' --wait=30"));
-    says(&c, "relevo protect --dry-run", 0, &["  pcs property set stonith-enabled=true"]);
+    let wrong = "nodo1.example.com:7;nodo2.example.com:8";
+    c.ok("nodo1", &format!("pcs stonith create plugs fence_lab pcmk_host_map='{wrong}' --wait=30"));
+    for node in ["nodo1", "nodo2"] {
+        let (status, text) = c.run(node, "relevo protect --yes 2>&1");
+        assert!(status == 1 && text.contains("but none named 7"), "{text}");
+    }
     let web = |form: &str, path: &str| {
         let url = format!("https://nodo1.example.com:2224/{path}");
         c.ok("host", &format!("curl -skL -c /run/jar -b /run/jar {form} '{url}'"))
     };
     web(&format!("-d username=hacluster -d password={PASSWORD}"), "login");
+    let preview = web("", "manage/fencing?do=protect");
+    assert!(preview.contains("but none named 7") && !preview.contains(">Selected"), "{preview}");
+
+    let map = "nodo1.example.com:nodo1;nodo2.example.com:nodo2";
+    c.ok("nodo1", &format!("pcs stonith update plugs pcmk_host_map='{map}' --wait=30"));
+    says(&c, "relevo protect --dry-run", 0, &["  pcs property set stonith-enabled=true"]);
     let preview = web("", "manage/fencing?do=protect");
     assert!(preview.contains("Configured devices <span class=\"pill ok\">Selected"), "{preview}");
     web("-d do=protect -d step=go -d 'looked=relevo protect --yes'", "manage/do");

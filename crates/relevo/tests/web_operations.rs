@@ -149,6 +149,26 @@ fn the_page_of_a_virtual_ip_has_its_moves_and_changes_its_nodes() {
 }
 
 #[test]
+fn repair_names_the_node_that_does_not_answer() {
+    let Some(c) = cluster("page-repair", 2) else { return };
+    add_virtual_ip(&c, "--check");
+    c.ok("nodo2", "ip link set eth0 down");
+    c.until("nodo2 is offline", |c| c.ok("nodo1", "relevo vip").contains("offline"));
+
+    let web = |options: &str, path: &str| {
+        let url = format!("https://nodo1.example.com:2224/{path}");
+        c.ok("host", &format!("curl -skL -c /run/jar -b /run/jar {options} '{url}'"))
+    };
+    web(&format!("-d username=hacluster -d password={PASSWORD}"), "login");
+    for (language, text) in
+        LANGUAGES.into_iter().zip(["cannot be readmitted now", "no se puede readmitir ahora"])
+    {
+        let page = web(&format!("-H 'Accept-Language: {language}'"), "manage?do=vip-repair&resource=vip");
+        assert!(page.contains(text) && !page.contains("already set up"), "{page}");
+    }
+}
+
+#[test]
 fn the_overview_shows_the_faulty_node_and_acts_in_two_clicks() {
     const DATABASE: &str = "pcs resource defaults update resource-stickiness=100 && \
         pcs resource create DB ocf:pacemaker:Stateful meta migration-threshold=1 promotable --wait=60";

@@ -23,6 +23,11 @@ reports! {
             "Checkpoint {number} was written in the middle of a command, so its configuration is incomplete. Choose \
              \"Undo\" in the row of that command instead"
         ),
+        AdoptedService { service: String, vip: String } = Other(
+            "Restoring this checkpoint would stop {service} on all nodes, although it may have been running before it became \
+             the service of {vip}. To keep it running, use 'relevo vip remove {vip}' instead, or repeat 'relevo vip add' \
+             without --service. If it is to stop, disable it first"
+        ),
         UnorderedStops { ids: String } = Other(
             "Restoring this checkpoint would delete the running resources {ids}, and stop them all at once, regardless of \
              groups and ordering constraints. Disable them first, and repeat this when they have stopped"
@@ -99,16 +104,18 @@ pub fn deleted_services(old: &Document, live: &Document) -> Vec<String> {
     deleted.filter(|id| !state.active(id).is_empty()).map(str::to_string).collect()
 }
 
-/// Whether these services can stop in any order. The addresses of a virtual IP and the service behind it hold no data for
-/// each other.
-fn need_no_order(ids: &[String], live: &Document) -> bool {
-    let is_part = |vip: &vip::VirtualIp<'_>, id: &String| {
-        let runs_unit = |unit| {
-            Resource::find(live, id).is_some_and(|it| it.agent().kind.trim_end_matches(".service") == unit)
-        };
-        vip.addresses().any(|(address, _)| address.id() == id) || vip.unit().is_some_and(runs_unit)
-    };
-    ids.len() < 2 || vip::all(live).iter().any(|vip| ids.iter().all(|id| is_part(vip, id)))
+/// Refuses to delete the `--service` of a virtual IP. The CIB does not record whether its unit ran before the cluster
+/// adopted it, so stopping it may not restore the earlier state.
+fn require_no_adopted_service(deleted: &[String], live: &Document) -> Result<(), Error> {
+    for vip in vip::all(live) {
+        let runs_unit = |it: &Resource<'_>| vip.unit() == Some(it.agent().kind.trim_end_matches(".service"));
+        if let Some(service) = deleted.iter().filter_map(|id| Resource::find(live, id)).find(runs_unit) {
+            let report =
+                CheckpointReport::AdoptedService { service: service.id().into(), vip: vip.id.into() };
+            return Err(Error::failed(report));
+        }
+    }
+    Ok(())
 }
 
 /// Replaces the configuration with that of a checkpoint. The status section is kept.
@@ -120,7 +127,7 @@ pub fn restore(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
 ///
 /// # Errors
 /// If the checkpoint has other cluster nodes, because corosync.conf is not restored with it. If it lacks several running
-/// services, because their order is deleted with them.
+/// services, because their order is deleted with them. If it lacks the running service of a virtual IP.
 pub fn restore_checked(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
     restore_if(env, number, |old, live| {
         let nodes = Vec::from_iter(changed_members(old, live));
@@ -129,7 +136,8 @@ pub fn restore_checked(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
         }
 
         let ids = deleted_services(old, live);
-        if !need_no_order(&ids, live) {
+        require_no_adopted_service(&ids, live)?;
+        if ids.len() > 1 {
             return Err(Error::failed(CheckpointReport::UnorderedStops { ids: ids.join(", ") }));
         }
         Ok(())

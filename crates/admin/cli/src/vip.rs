@@ -482,8 +482,13 @@ fn execute(context: &mut Context<'_>, call: &Call, mut plan: Plan, detail: Detai
     }
 
     let mut lines = Vec::new();
-    if plan.steps.is_empty() {
+    if plan.steps.is_empty() && plan.absent.is_empty() {
         lines.push("There is nothing to change.".into());
+    } else if plan.steps.is_empty() {
+        lines.push(format!(
+            "There is nothing to change on the nodes that answer. Still missing: {}.",
+            plan.absent.join(", ")
+        ));
     } else {
         // Each step is printed again when it runs.
         if call.has(DRY_RUN) || !call.has(YES) && detail == Detail::Commands {

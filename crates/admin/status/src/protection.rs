@@ -229,6 +229,10 @@ fn means(nodes: &[String], usable: &[&Device]) -> Text {
     };
     let all: Vec<Text> = nodes.iter().map(of_node).collect();
     if let Some(first) = all.first().filter(|first| all.iter().all(|it| it == *first)) {
+        // The configuration does not show whether a device has the ports that it names.
+        if nodes.iter().any(|node| usable.iter().any(|it| it.is_for(node))) {
+            return text!("each node is a target of {first}", "todos los nodos con {first:#}");
+        }
         return text!("each node can be fenced by {first}", "todos los nodos con {first:#}");
     }
 

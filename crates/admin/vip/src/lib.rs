@@ -33,10 +33,11 @@ pub use agents::vip_notify::Role;
 pub use apply::{Detail, apply};
 pub use conversion::plan_conversion;
 pub use manage::{VirtualIp, list, move_to, remove};
-pub use members::{NodeChange, runs_later_configuration};
+pub use members::{NodeChange, RemovalReport, runs_later_configuration};
 pub use plan::{Plan, plan};
 pub use quorum::QuorumRule;
 pub use request::{CheckOptions, Millis, Request};
+pub use site::SiteReport;
 pub use step::Step;
 
 /// How long the cluster may take to settle after a step. A systemd unit has 100 s to start.

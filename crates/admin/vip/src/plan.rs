@@ -14,9 +14,12 @@ use super::judge::{self, Predecessor};
 use super::layout::{Changes, Layout};
 use super::manage::{self, ManageReport, node_named};
 use super::request::{Address, Wanted};
-use super::site::Site;
+use super::site::{Site, SiteReport};
 use super::survey::{self, Question, Surveys, failures};
 use super::{QuorumRule, Request, Step, fast, members, new_cluster, notes, place, quorum, repair};
+
+const DEFERRED_PREDICTION: &str = "Where the resources can run is known only after the other steps. If a service would then \
+    be left without a node, the removal is refused, unless it is forced.";
 
 reports! {
     enum PlanReport {
@@ -41,6 +44,8 @@ pub struct Plan {
     /// The members that the steps remove although [`Request::removed_nodes`] lacks them. The plan cannot be applied before
     /// [`Plan::confirm_removal`].
     pub unconfirmed: Vec<String>,
+    /// The named members that stay outside the cluster, because they do not answer.
+    pub absent: Vec<String>,
 }
 
 impl Plan {
@@ -68,6 +73,16 @@ impl Plan {
         Err(Error::failed(PlanReport::Unnamed { nodes: self.unconfirmed.join(",") }))
     }
 
+    /// # Errors
+    /// If there are no steps only because the nodes that are outside the cluster do not answer.
+    pub fn require_steps_or_all_nodes(&self) -> Result<(), Error> {
+        if !self.steps.is_empty() || self.absent.is_empty() {
+            return Ok(());
+        }
+        let silent = |node: &String| Report::new(SiteReport::Silent { node: node.clone() });
+        Err(Error::Invalid(self.absent.iter().map(silent).collect()))
+    }
+
     /// Whether this host is a member of the cluster afterwards.
     pub fn keeps_this_host(&self) -> bool {
         !matches!(self.steps.last(), Some(Step::ChangeNodes(change)) if change.removes_this_host())
@@ -88,6 +103,7 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
     planner.change_nodes(env, &candidate)?;
     planner.place(env, &candidate, Variant::default())?;
     planner.enable_parts(&candidate.id)?;
+    planner.predict_retirement(env)?;
     Ok(planner.finish(Insertions::default()))
 }
 
@@ -176,6 +192,22 @@ impl Planner {
         let step = |change| Step::ChangeNodes(Box::new(change));
         self.site.steps.extend(changes.first.into_iter().map(step));
         self.retirement = changes.last.map(step);
+        Ok(())
+    }
+
+    /// Says what the removal of running nodes does to the services. That step repeats the prediction when it is due.
+    fn predict_retirement(&mut self, env: &mut Env<'_>) -> Result<(), Error> {
+        let Some(Step::ChangeNodes(removal)) = &self.retirement else { return Ok(()) };
+
+        // The simulation knows neither the attributes of a node that has yet to join nor the results of other checks.
+        let is_entrance =
+            |step: &Step| matches!(step, Step::ChangeNodes(change) if change.brings_node_online());
+        let changes_checks = !self.changes.new_checks.is_empty() || !self.changes.obsolete.is_empty();
+        if changes_checks || self.site.steps.iter().any(is_entrance) {
+            self.notes.insert(0, DEFERRED_PREDICTION.into());
+        } else {
+            self.notes.splice(0..0, removal.effects(env, &self.site.cib)?);
+        }
         Ok(())
     }
 
@@ -290,7 +322,8 @@ impl Planner {
         let detection = fast::detection_note(&conf, moves_only_addresses);
         self.notes.extend(notes::of_cluster(&self.site, detection, &role_checks));
         let notes = steps.iter().filter_map(Step::summary).chain(self.notes).collect();
-        Plan { ids: self.ids, steps, notes, unconfirmed: self.unconfirmed }
+        let absent = self.site.roster.iter().flat_map(members::Roster::absent).collect();
+        Plan { ids: self.ids, steps, notes, unconfirmed: self.unconfirmed, absent }
     }
 }
 

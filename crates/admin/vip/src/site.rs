@@ -14,14 +14,17 @@ use super::request::Wanted;
 use super::{Step, new_cluster};
 
 reports! {
-    pub(super) enum SiteReport {
+    pub enum SiteReport {
         NoCluster = Other("This host is in no cluster. To create one, name its nodes, including this host, with --nodes"),
         OtherNodes { members: String } = Other(
             "This host is already in a cluster of {members}; omit --nodes to keep them. Only 'relevo vip add' changes the nodes, \
              and only while the cluster runs on one of them"
         ),
         Offline { node: String } = Other("{node} is offline and was not inspected. It needs this release of Relevo, and the same services"),
-        Silent { node: String } = Other("{node} is offline and does not answer. If it has a new address, give that in --nodes"),
+        Silent { node: String } = Other(
+            "{node} is outside the cluster and does not answer, so it cannot be readmitted now. Power it on or reconnect it, and \
+             repeat this. If it has a new address, give that in --nodes"
+        ),
         NoDevices = Other(
             "Fencing is enabled but there is no fence device, so no resource can start. Set it up with 'relevo protect', or \
              accept the risk with 'pcs property set stonith-enabled=false'"

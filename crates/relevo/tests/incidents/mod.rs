@@ -151,7 +151,7 @@ fn failures_of_nodes() {
     {
         incident(&o);
         o.c.all_online();
-        o.until_says("nodo1", WHY, &["db is running on nodo3 and stays", "can be fenced by pdu"]);
+        o.until_says("nodo1", WHY, &["db is running on nodo3 and stays", "is a target of pdu"]);
     }
     o.assert_each_was_sent_once("nodo1");
     for node in ["nodo2", "nodo3"] {
@@ -164,7 +164,7 @@ fn fence_password_has_changed(o: &OnCall) {
     o.c.lab.kill("nodo3").unwrap();
     let details =
         ["waiting for the fencing of nodo3", "wrong password", "!nodo3 was fenced", "!stonith confirm"];
-    let why = ["pdu could not fence nodo3", "!can be fenced by", "!db is running"];
+    let why = ["pdu could not fence nodo3", "!is a target of", "!db is running"];
     let id = o.expect("nodo1", "open", "node nodo3 was lost", &details, &why);
     let screen = o.first_screen("nodo1");
     assert!(

@@ -207,7 +207,10 @@ fn changes_that_would_leave_no_holder_or_two_are_refused() {
     let Some(c) = pair("vip-refusals") else { return };
 
     c.ok("nodo1", "pcs resource ban vip nodo2.example.com");
-    c.refused(&format!("{} --remove-node nodo1", declare(&[12])), "would not start on any remaining node");
+    c.refused(
+        &format!("{} --remove-node nodo1", declare(&[12])),
+        "would not work on any remaining node: vip",
+    );
     c.ok("nodo1", "pcs resource clear vip");
     await_holders(&c, &["nodo1"]);
 
@@ -219,6 +222,20 @@ fn changes_that_would_leave_no_holder_or_two_are_refused() {
     let (status, text) =
         c.run("nodo3", &format!("{} 2>&1", declare(&[11, 12, 13]).replace(IP, "172.31.0.102")));
     assert!(status != 0 && text.contains("but not this address") && !text.contains("destroy"), "{text}");
+}
+
+#[test]
+fn a_removal_lists_the_moves_and_needs_force_to_stop_a_service() {
+    let Some(c) = pair("vip-stranded") else { return };
+    c.ok("nodo1", "pcs resource create data ocf:pacemaker:Dummy");
+    c.ok("nodo1", "pcs constraint location data avoids nodo2.example.com && crm_resource --wait");
+    let removal = format!("{} --remove-node nodo1", declare(&[12]));
+    c.refused(&format!("{removal} --dry-run"), "would not work on any remaining node: data");
+
+    let plan = c.ok("nodo2", &format!("{removal} --force"));
+    assert!(plan.contains("data stops on nodo1.example.com and cannot run elsewhere."), "{plan}");
+    assert!(plan.contains("vip moves from nodo1.example.com to nodo2.example.com."), "{plan}");
+    await_holders(&c, &["nodo2"]);
 }
 
 #[test]

@@ -95,9 +95,7 @@ pub(super) fn running(of_hosts: &[Check], warnings: &mut Vec<String>) -> Vec<Che
     let is_broken =
         |it: &Protection| !matches!(it.verdict, Verdict::FencingDisabled { .. } | Verdict::NoDevices);
     let mut checks = Vec::new();
-    if let Some(Protection { verdict, remedy: Some(remedy) }) =
-        super::fence_ports::check(&overview.cib).filter(is_broken)
-    {
+    if let Some(Protection { verdict, remedy: Some(remedy) }) = port_gap(&overview.cib).filter(is_broken) {
         checks.push(failed(verdict, remedy));
     }
 
@@ -122,4 +120,13 @@ pub(super) fn running(of_hosts: &[Check], warnings: &mut Vec<String>) -> Vec<Che
         checks.push(passed(format!("the cluster's health is {}", snapshot.health.summary())));
     }
     checks
+}
+
+/// The verdict on fencing, if a device lacks the port of a node.
+fn port_gap(cib: &xml::Document) -> Option<Protection> {
+    let ports = procedures::protect::missing_ports(cib);
+    if ports.is_empty() {
+        return None;
+    }
+    status::protection::with_ports(&scheduler::ClusterState::read(cib.clone(), &Default::default()), &ports)
 }

@@ -2,7 +2,6 @@
 
 mod addresses;
 mod cluster;
-mod fence_ports;
 mod others;
 mod readings;
 mod resources;

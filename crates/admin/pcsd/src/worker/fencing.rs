@@ -6,7 +6,7 @@ use admin::{Env, Error, Report};
 use cib_model::resource::Resource;
 use procedures::protect;
 use scheduler::ClusterState;
-use status::protection::Verdict;
+use status::protection::{Ports, Verdict};
 use web::panel::FencingOffer;
 use web::{Language, WebReport};
 use xml::Document;
@@ -27,7 +27,14 @@ pub(super) fn offer(
             outcome => outcome?,
         }
     }
-    Ok(FencingOffer::new(language, &protect::propose(env, request)?, &starting))
+
+    // No device is offered while one is starting, and waiting for its ports too would exceed the time for a preview.
+    let proposal = if starting.is_empty() {
+        protect::propose(env, request)?
+    } else {
+        protect::propose_with(env, request, |_| Ports::new())?
+    };
+    Ok(FencingOffer::new(language, &proposal, &starting))
 }
 
 /// The fence devices that are enabled, but do not run.

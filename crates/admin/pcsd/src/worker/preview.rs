@@ -363,17 +363,20 @@ mod tests {
     }
 
     #[test]
-    fn a_virtual_ip_and_its_service_are_undone_together() {
-        let healthy = |text: &str| {
-            let mut cib = Document::parse(&with_virtual_ip(text)).unwrap();
-            assume_passing(&new_checks(&Document::parse(CIB).unwrap(), &cib), &mut cib);
-            cib.to_text()
+    fn a_restore_does_not_stop_the_service_of_a_virtual_ip() {
+        let mut live = Document::parse(&with_virtual_ip(CIB)).unwrap();
+        assume_passing(&new_checks(&Document::parse(CIB).unwrap(), &live), &mut live);
+        let without = |id| {
+            let mut old = live.clone();
+            old.remove(Resource::find(&live, id).unwrap().element().id());
+            old.to_text()
         };
-        assert_eq!(restore(CIB, &healthy(CIB)), Ok(()));
 
-        let other = "<primitive id='db' class='ocf' provider='pacemaker' type='Dummy'/></resources>";
-        let refusal = restore(CIB, &healthy(&CIB.replace("</resources>", other))).unwrap_err();
-        assert!(refusal.contains("hello, vip, db") && refusal.contains("Disable them first"), "{refusal}");
+        for old in [CIB, &without("hello-clone")] {
+            let refusal = restore(old, &live.to_text()).unwrap_err();
+            assert!(refusal.contains("stop hello") && refusal.contains("relevo vip remove vip"), "{refusal}");
+        }
+        assert_eq!(restore(&live.to_text().replace("\"60s\"", "\"90s\""), &live.to_text()), Ok(()));
     }
 
     #[test]

@@ -100,6 +100,7 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
         Request::PlanVirtualIp(request) => {
             let plan = vip::plan(&mut Env { is_strict: true, ..env }, &request)?;
             plan.require_confirmed()?;
+            plan.require_steps_or_all_nodes()?;
             Ok(json!(web::Plan {
                 steps: plan.steps.iter().map(ToString::to_string).collect(),
                 notes: plan.notes

@@ -328,6 +328,35 @@ pub(super) fn simulate(
     Ok((outlook, after))
 }
 
+/// What would happen to the resources if nodes no longer ran any.
+#[derive(Debug)]
+pub struct Evacuation {
+    pub changes: Vec<Change>,
+    /// The services that would be unavailable, except those that are down already.
+    pub unavailable: BTreeSet<String>,
+    /// The resources that the cluster would not stop on those nodes.
+    pub staying: BTreeSet<String>,
+}
+
+/// Simulates the drain of several nodes, after the cluster's pending actions.
+///
+/// # Errors
+/// If a node does not exist, or the cluster would not settle.
+pub fn predict_evacuation(cib: &Document, nodes: &[String]) -> Result<Evacuation, Error> {
+    let settled = forecast::trial(cib.clone()).map_err(|error| forecast::failed(&error))?;
+    let before = View::new(settled.cib().clone(), Default::default())?;
+    let (outlook, after) =
+        simulate(&before, |env| nodes.iter().try_for_each(|node| set_standby(env, node, true)))?;
+
+    let active = |view: &View| BTreeSet::from_iter(nodes.iter().flat_map(|node| view.active_on(node)));
+    let down_already = &before.unavailable() - &active(&before);
+    Ok(Evacuation {
+        changes: outlook.shown_changes().into_iter().cloned().collect(),
+        unavailable: &after.unavailable() - &down_already,
+        staying: active(&after),
+    })
+}
+
 /// What draining a node would do, unless it would leave something on the node or take a service down.
 pub(super) fn predict(view: &View, node: &str, excused: &BTreeSet<String>) -> Result<Outlook, Error> {
     let must_move = |id: &String| view.is_service(id) && !excused.contains(id);

@@ -17,7 +17,7 @@ mod tolerance;
 mod view;
 mod watch;
 
-pub use drain::{DRAIN_TIMEOUT_S, Drain, drain, undo_drain};
+pub use drain::{DRAIN_TIMEOUT_S, Drain, Evacuation, drain, predict_evacuation, undo_drain};
 pub use lock::is_active;
 pub use plan::{Plan, Request, Restart, plan};
 pub use preview::pending_changes;

@@ -18,6 +18,7 @@ use cib_model::vip::WITHOUT_QUORUM;
 use cib_model::{Pairs, find};
 use scheduler::{ClusterState, Settings};
 use status::fencing_delay::FencingDelay;
+use status::protection::Ports;
 
 use super::choices::gap_once_enabled;
 use super::step::header_options;
@@ -205,7 +206,7 @@ fn require_working(env: &mut Env<'_>, method: Method) -> Result<(), Error> {
         sbd::fencing::require_working(env)?;
     }
     // Watchdog fencing has no device, and begins with the property that is about to be set.
-    match gap_once_enabled(&env.load()?).filter(|_| method != Method::Watchdog) {
+    match gap_once_enabled(&env.load()?, &Ports::new()).filter(|_| method != Method::Watchdog) {
         Some(verdict) => Err(Error::failed(ApplyReport::Unprotected { reason: verdict.to_string() })),
         None => Ok(()),
     }

@@ -4,7 +4,7 @@ use admin::platform::Platform;
 use cib_model::resource::Resource;
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::DISK_AGENT;
-use status::protection::{Verdict, protection};
+use status::protection::{Ports, Verdict, with_ports};
 
 use super::survey::{Disk, DiskContent, Survey};
 use super::{Facts, Request};
@@ -157,7 +157,7 @@ impl Facts {
         if !Resource::all(&self.cib).any(Resource::is_fence_device) {
             return Some(Obstacle::NoDevices);
         }
-        gap_once_enabled(&self.cib).map(Obstacle::Incomplete)
+        gap_once_enabled(&self.cib, &self.ports).map(Obstacle::Incomplete)
     }
 
     fn lacks_vote(&self, request: &Request) -> bool {
@@ -271,8 +271,8 @@ pub(super) fn property_name(cib: &xml::Document, old: &str) -> String {
 }
 
 /// Why some node could not be fenced if fencing were enabled.
-pub(super) fn gap_once_enabled(cib: &xml::Document) -> Option<Verdict> {
+pub(super) fn gap_once_enabled(cib: &xml::Document, ports: &Ports) -> Option<Verdict> {
     let mut cluster = ClusterState::read(cib.clone(), &Settings::default());
     cluster.config.options.fencing_enabled = true;
-    protection(&cluster).filter(|found| found.remedy.is_some()).map(|found| found.verdict)
+    with_ports(&cluster, ports).filter(|found| found.remedy.is_some()).map(|found| found.verdict)
 }

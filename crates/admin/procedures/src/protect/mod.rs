@@ -7,6 +7,7 @@ mod apply;
 mod choices;
 mod drill;
 mod plan;
+mod ports;
 mod step;
 pub mod survey;
 #[cfg(test)]
@@ -16,10 +17,12 @@ pub use apply::apply;
 pub use choices::{Choice, Method, Obstacle};
 pub use drill::{Drill, drill};
 pub use plan::{Plan, Proposal, Refusal};
+pub use ports::missing_ports;
 pub use step::Step;
 
 use admin::cluster::conf::{self, Nameless};
 use admin::{Env, Error, host, remote};
+use status::protection::Ports;
 
 /// What the user has chosen. Without any of it, the best method that needs no further input is proposed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -40,6 +43,8 @@ struct Facts {
     nodes: Vec<(String, survey::Survey)>,
     /// The survey of the host that [`Request::witness`] names, or else of the host of the quorum device.
     witness: Option<survey::Survey>,
+    /// See [`missing_ports`].
+    ports: Ports,
 }
 
 /// Inspects all nodes and works out what to do. Nothing is changed.
@@ -47,6 +52,18 @@ struct Facts {
 /// # Errors
 /// If the cluster is not running on this node, or a host does not answer.
 pub fn propose(env: &mut Env<'_>, request: &Request) -> Result<Proposal, Error> {
+    propose_with(env, request, missing_ports)
+}
+
+/// As [`propose`], with another source of the ports that the devices lack.
+///
+/// # Errors
+/// As [`propose`].
+pub fn propose_with(
+    env: &mut Env<'_>,
+    request: &Request,
+    ask_devices: fn(&xml::Document) -> Ports,
+) -> Result<Proposal, Error> {
     env.need_live()?;
     remote::require_cluster_scope(env)?;
     let conf = conf::read(env.paths)?;
@@ -62,5 +79,9 @@ pub fn propose(env: &mut Env<'_>, request: &Request) -> Result<Proposal, Error> 
         }
         (None, None) => None,
     };
-    Ok(Proposal::new(&Facts { cib, conf, nodes, witness }, request))
+
+    // A device that has failed would only delay the proposal until its timeout.
+    let has_gap = choices::gap_once_enabled(&cib, &Ports::new()).is_some();
+    let ports = if has_gap { Ports::new() } else { ask_devices(&cib) };
+    Ok(Proposal::new(&Facts { cib, conf, nodes, witness, ports }, request))
 }

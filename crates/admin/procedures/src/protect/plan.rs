@@ -12,7 +12,7 @@ use snapshot::ring_settings::{VIP_DEADTIME, vip_timeouts};
 use snapshot::{DeviceTimeouts, RingSettings};
 use status::Remedy;
 use status::fencing_delay::FencingDelay;
-use status::protection::{Protection, Verdict, protection};
+use status::protection::{Protection, Verdict, with_ports};
 
 use super::choices::{Choice, Method, Obstacle, property_name};
 use super::survey::{DiskContent, Survey};
@@ -94,7 +94,7 @@ impl Proposal {
                 Planner { facts, request, cluster: &cluster }.plan(*method)
             }
         };
-        Proposal { nodes: facts.nodes.clone(), protection: protection(&cluster), choices, plan }
+        Proposal { nodes: facts.nodes.clone(), protection: with_ports(&cluster, &facts.ports), choices, plan }
     }
 
     /// The findings and the recommendation as lines of text.
@@ -183,6 +183,10 @@ impl Plan {
         }
         parts.dedup();
         parts.push("From then on, a node that fails will be fenced.".into());
+        if self.method == Method::Devices {
+            // Not every agent can list its ports, and no list shows which host is connected to a port.
+            parts.push("Only a test of fencing shows whether the devices reach the right hosts.".into());
+        }
         parts.join(" ")
     }
 }
@@ -248,7 +252,7 @@ impl Planner<'_> {
         if ring.has_vip_deadtime(&self.facts.cib) {
             properties.set(VIP_DEADTIME.0, "");
         }
-        if let Some(gap) = protection(self.cluster)
+        if let Some(gap) = with_ports(self.cluster, &self.facts.ports)
             .filter(|found| found.remedy.is_some() && plan.steps.is_empty() && properties.is_empty())
         {
             return Err(Refusal::Unprotected(gap.verdict));

@@ -43,6 +43,7 @@ fn facts(count: usize, survey: &Survey, quorum: &str, options: &str, resources: 
         conf: Section::parse(&conf).unwrap(),
         nodes: (1..=count).map(|n| (format!("n{n}"), survey.clone())).collect(),
         witness: Some(machine()),
+        ports: Ports::new(),
     }
 }
 
@@ -230,6 +231,24 @@ fn existing_fencing_is_kept() {
     let mut half = facts(3, &sbd, "", "", "");
     half.nodes[2].1 = machine();
     assert!(refusal(&half, &none).ends_with("pcs stonith sbd disable"));
+}
+
+#[test]
+fn a_device_that_lacks_the_port_of_a_node_is_refused() {
+    use fencer::lint::{MissingPorts, Unlisted};
+
+    const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_x'><instance_attributes id='i'>\
+        <nvpair id='l' name='pcmk_host_map' value='n1:1;n2:8'/></instance_attributes></primitive>";
+    for options in ["", "stonith-enabled=true"] {
+        let mut facts = facts(2, &machine(), "", options, DEVICE);
+        let unverified = Proposal::new(&facts, &Request::default()).plan.unwrap();
+        assert!(unverified.risk().contains("Only a test of fencing shows"));
+
+        let nodes = vec![Unlisted { node: "n2".into(), plug: Some("8".into()) }];
+        facts.ports.insert("power".into(), MissingPorts { nodes, listed: Some("1, 2".into()) });
+        let text = refusal(&facts, &Request::default());
+        assert!(text.ends_with("n2 cannot be fenced: power has ports 1, 2, but none named 8"), "{text}");
+    }
 }
 
 #[test]

@@ -75,7 +75,7 @@ fn each_state_has_one_line_and_the_next_command() {
             "",
             "Resources cannot start: fencing is enabled, but no fence device is configured. Next: pcs",
         ),
-        ("", device("a", &[], ""), "", "Fencing is configured: each node can be fenced by a."),
+        ("", device("a", &[], ""), "", "Fencing is configured: each node is a target of a."),
         ("", own.concat(), "", "Fencing is configured: n1 by a, n2 by b."),
         ("", own[0].clone(), "", "n2 cannot be fenced: no fence device targets it. Next: pcs stonith config"),
         (
@@ -227,7 +227,7 @@ fn a_device_without_a_plug_of_the_nodes_name_is_not_for_it() {
             lacking("a", &["n2"], None, None),
             "n2 cannot be fenced: a has no known targets. Next: pcs stonith update a pcmk_host_list=NODE",
         ),
-        ("", Ports::new(), "each node can be fenced by a."),
+        ("", Ports::new(), "each node is a target of a."),
         (
             "n2:7;n1:1",
             lacking("a", &["n2"], Some("7"), Some("1, 2")),

@@ -6,17 +6,14 @@ use admin::cluster::{self, AddNode, Applicant, MembershipReport, NewNode, Origin
 use admin::host::{self, firewall};
 use admin::procedure::{self, attempt, without};
 use admin::remote::{self, Host, Remedy};
-use admin::resource::State;
 use admin::{Env, Error, Force, Report, Reports, Wait, reports};
 use base::shell::word;
-use cib_model::vip;
-use simulate::what_if::Trial;
 use xml::Document;
 
-use super::relink;
 use super::standing::{Anchor, Links, Listing, Standing};
+use super::{relink, removal};
+use crate::SETTLE;
 use crate::edit::EditReport;
-use crate::{SETTLE, manage};
 
 /// How long a node that runs may take to join. It includes the election of a DC.
 const JOIN_TIMEOUT_S: u64 = 40;
@@ -28,12 +25,6 @@ reports! {
         Apart { node: String } = Other(
             "{node} runs, but has not joined the other nodes. Allow Corosync's UDP ports between them; 'corosync-cfgtool -s' \
              shows the links"
-        ),
-        NoSuccessor { id: String, holder: String } = Other(
-            "{holder} holds {id}, and no remaining node is as healthy. 'relevo vip' shows their problems"
-        ),
-        Stranded { id: String, holder: String } = Other(
-            "{holder} holds {id}, which would not start on any remaining node. Look for a ban or a rule in 'pcs constraint'"
         ),
     }
 }
@@ -88,8 +79,23 @@ impl NodeChange {
         matches!(self.action, Action::Admit { .. } | Action::Remove { .. })
     }
 
+    pub(crate) fn brings_node_online(&self) -> bool {
+        matches!(self.action, Action::Admit { .. } | Action::Start { .. })
+    }
+
     pub(crate) fn removes_this_host(&self) -> bool {
         matches!(self.action, Action::Remove { is_local: true, .. })
+    }
+
+    /// What a removal does to the resources of this CIB, as sentences.
+    ///
+    /// # Errors
+    /// If a service would suffer from it, unless that is forced.
+    pub(crate) fn effects(&self, env: &mut Env<'_>, cib: &Document) -> Result<Vec<String>, Error> {
+        let Action::Remove { nodes, .. } = &self.action else { return Ok(Vec::new()) };
+        let found = removal::predict(cib, nodes);
+        env.settle(Reports(found.objection.into_iter().map(Report::forceable).collect()))?;
+        Ok(found.effects)
     }
 
     pub(crate) fn summary(&self) -> String {
@@ -219,15 +225,15 @@ impl NodeChange {
         joined
     }
 
-    /// Waits until each address of a leaving node has another node that is no less healthy.
+    /// Waits until each service of a leaving node has another node, and each address one that is no less healthy.
     fn await_successors(&self, env: &mut Env<'_>, cib: &Document, leaving: &[String]) -> Result<(), Error> {
-        if without_successor(cib, leaving).is_none() {
+        if removal::predict(cib, leaving).objection.is_none() {
             return Ok(());
         }
 
         let mut missing = None;
         let waited = procedure::wait(env, SUCCESSOR_TIMEOUT_S, 0, |env| {
-            missing = without_successor(&self.anchor.origin(env)?.1, leaving);
+            missing = removal::predict(&self.anchor.origin(env)?.1, leaving).objection;
             missing.clone().map_or(Ok(()), |report| Err(Error::failed(report)))
         });
         match missing {
@@ -235,34 +241,6 @@ impl NodeChange {
             None => waited,
         }
     }
-}
-
-fn without_successor(cib: &Document, leaving: &[String]) -> Option<ChangeReport> {
-    let state = State::of(cib);
-    let mut staying = cib_model::nodes::members(cib);
-    staying.retain(|node| !leaving.contains(node) && cib_model::status::is_member(cib, node));
-
-    for vip in vip::all(cib) {
-        for holder in state.active(vip.leader.id()).started.into_iter().filter(|node| leaving.contains(node))
-        {
-            let limit = manage::problems(cib, &holder, &vip).len();
-            if staying.iter().all(|node| manage::problems(cib, node, &vip).len() > limit) {
-                return Some(ChangeReport::NoSuccessor { id: vip.id.into(), holder });
-            }
-            if is_stranded(cib, leaving, vip.leader.id()) {
-                return Some(ChangeReport::Stranded { id: vip.id.into(), holder });
-            }
-        }
-    }
-    None
-}
-
-/// Whether the scheduler would leave a resource stopped once these nodes have left. If it cannot tell, that is assumed.
-fn is_stranded(cib: &Document, leaving: &[String], resource: &str) -> bool {
-    let now = admin::verify::scheduler_options();
-    let Ok(mut trial) = Trial::new(cib.clone(), now.now_s, now.zone) else { return true };
-
-    trial.leave(leaving.to_vec(), true).is_err() || State::of(trial.cib()).active(resource).started.is_empty()
 }
 
 /// The plan has named the nodes that are offline, and repeating the command updates them.

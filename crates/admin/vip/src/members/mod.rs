@@ -8,11 +8,13 @@ mod addresses;
 mod change;
 mod changes;
 mod relink;
+mod removal;
 mod roster;
 mod standing;
 
 pub use change::NodeChange;
 pub(crate) use changes::plan;
+pub use removal::RemovalReport;
 pub(crate) use roster::Roster;
 pub use standing::runs_later_configuration;
 pub(crate) use standing::{Standing, describe};

@@ -157,8 +157,8 @@ actions! {
     .shown_as(|form| Request { removed_nodes: vec![form.text(NODE)], ..without_node(form) }.shown_command())
     .refused_if(other_name)
     .note(
-        "Removes the node from the whole cluster, and erases its cluster configuration. Its resources move to the other nodes.",
-        "Quita el nodo de todo el clúster y borra su configuración del clúster. Sus recursos pasan a los demás nodos.",
+        "Removes the node from the whole cluster, and erases its cluster configuration. This is refused if a service would be left without a node.",
+        "Quita el nodo de todo el clúster y borra su configuración del clúster. Se rechaza si un servicio se quedaría sin nodo.",
     );
 
     pub static VIP_REPAIR: Action = Action::new(

@@ -248,6 +248,12 @@ fn spanish_risk(plan: &Plan) -> String {
     }
     parts.dedup();
     parts.push("A partir de entonces, se hará fencing del nodo que falle.".into());
+    if plan.method == Method::Devices {
+        parts.push(
+            "Solo una prueba de fencing muestra si los dispositivos actúan sobre los equipos correctos."
+                .into(),
+        );
+    }
     parts.join(" ")
 }
 

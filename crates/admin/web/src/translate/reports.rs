@@ -4,6 +4,7 @@ use admin::checkpoint::CheckpointReport;
 use admin::resource::forecast::ForecastReport;
 use admin::{Report, reports};
 use status::protection::Verdict;
+use vip::{RemovalReport, SiteReport};
 
 use super::Translate;
 
@@ -34,6 +35,15 @@ pub fn spanish_report(report: &Report) -> Option<String> {
              iniciarse en otro nodo, así que no se ha cambiado nada. Espere al fencing, o repárelo si falla"
         ));
     }
+    if let Some(SiteReport::Silent { node }) = report.kind() {
+        return Some(format!(
+            "{node} está fuera del clúster y no responde, así que no se puede readmitir ahora. Enciéndalo o restablezca su \
+             conexión, y repita esto. Si tiene otra dirección, indíquela en --nodes"
+        ));
+    }
+    if let Some(removal) = report.kind() {
+        return Some(spanish_removal(removal));
+    }
 
     match report.kind()? {
         CheckpointReport::OtherMembers { nodes } => Some(format!(
@@ -44,6 +54,11 @@ pub fn spanish_report(report: &Report) -> Option<String> {
             "El checkpoint {number} se escribió en mitad de una orden, así que su configuración está incompleta. Elija \
              «Deshacer» en la fila de esa orden"
         )),
+        CheckpointReport::AdoptedService { service, vip } => Some(format!(
+            "Restaurar este checkpoint detendría {service} en todos los nodos, aunque quizá ya estaba en ejecución antes de \
+             ser el servicio de {vip}. Para que siga en ejecución, use 'relevo vip remove {vip}', o repita 'relevo vip add' \
+             sin --service. Si debe detenerse, deshabilítelo antes"
+        )),
         CheckpointReport::UnorderedStops { ids } => Some(format!(
             "Restaurar este checkpoint eliminaría los recursos en ejecución {ids} y los detendría todos a la vez, sin \
              respetar los grupos ni las restricciones de orden. Deshabilítelos antes, y repita esto cuando se hayan detenido"
@@ -51,5 +66,40 @@ pub fn spanish_report(report: &Report) -> Option<String> {
         CheckpointReport::ListFailed { .. }
         | CheckpointReport::Unreadable { .. }
         | CheckpointReport::NoConfiguration => None,
+    }
+}
+
+fn spanish_removal(report: &RemovalReport) -> String {
+    match report {
+        RemovalReport::NoSuccessor { id, holder } => format!(
+            "{holder} tiene {id}, y ninguno de los nodos restantes está igual de sano. 'relevo vip' muestra sus problemas"
+        ),
+        RemovalReport::WouldStop { ids, nodes } => format!(
+            "Sin {nodes}, estos servicios no funcionarían en ninguno de los nodos restantes: {ids}. \
+             'relevo what-if --standby NODO' muestra el motivo"
+        ),
+        RemovalReport::WouldStay { ids, nodes } => format!(
+            "Estos recursos seguirían en ejecución en {nodes}, fuera del control del clúster: {ids}. Compruebe si están \
+             sin gestionar o bloqueados"
+        ),
+        RemovalReport::Unpredictable { nodes, reason } => {
+            format!("No se sabe si los servicios funcionarían sin {nodes}: {reason}")
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_refusals_about_a_virtual_ip_are_translated() {
+        for report in [
+            Report::new(CheckpointReport::AdoptedService { service: "n3".into(), vip: "vip".into() }),
+            Report::new(SiteReport::Silent { node: "n3".into() }),
+            Report::new(RemovalReport::WouldStop { ids: "db".into(), nodes: "n3".into() }),
+        ] {
+            assert!(spanish_report(&report).is_some_and(|text| text.contains("n3")), "{report}");
+        }
     }
 }

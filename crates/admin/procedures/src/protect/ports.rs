@@ -4,20 +4,22 @@ use fencer::Registration;
 use fencer::lint::{self, Reply};
 use pacemaker_client::{Error, Fencer};
 use scheduler::{ClusterState, Settings};
-use status::protection::{self, Ports, Protection};
+use status::protection::{self, Ports};
 use xml::Document;
 
 /// How long a device may take for each answer.
 const TIMEOUT_S: u32 = 10;
 
-/// The verdict on fencing, if a device lacks the port of a node.
-pub(super) fn check(cib: &Document) -> Option<Protection> {
+/// The ports that the devices are known to lack. A device that cannot list its ports, or that this node cannot use, has no
+/// entry.
+pub fn missing_ports(cib: &Document) -> Ports {
     let cluster = ClusterState::read(cib.clone(), &Settings::default());
     let nodes = protection::target_names(&cluster);
-    let mut fencer = Fencer::open("relevo").ok()?;
+    let here = snapshot::live::facts(None).map_or_else(snapshot::live::host_name, |facts| facts.here);
+    let Ok(mut fencer) = Fencer::open("relevo") else { return Ports::new() };
 
     let mut ports = Ports::new();
-    for device in scheduler::fence_devices(cib, &super::here(), &Settings::default()) {
+    for device in scheduler::fence_devices(cib, &here, &Settings::default()) {
         let given = Registration {
             id: device.id.clone(),
             agent: device.agent,
@@ -32,11 +34,7 @@ pub(super) fn check(cib: &Document) -> Option<Protection> {
             ports.insert(device.id, missing);
         }
     }
-
-    if ports.is_empty() {
-        return None;
-    }
-    protection::with_ports(&cluster, &ports).filter(|found| found.remedy.is_some())
+    ports
 }
 
 fn reply(result: Result<String, Error>) -> Reply {
