@@ -23,10 +23,10 @@ reports! {
             "Checkpoint {number} was written in the middle of a command, so its configuration is incomplete. Choose \
              \"Undo\" in the row of that command instead"
         ),
-        AdoptedService { service: String, vip: String } = Other(
-            "Restoring this checkpoint would stop {service} on all nodes, although it may have been running before it became \
-             the service of {vip}. To keep it running, use 'relevo vip remove {vip}' instead, or repeat 'relevo vip add' \
-             without --service. If it is to stop, disable it first"
+        AdoptedService { id: String } = Other(
+            "Restoring this checkpoint would stop {id} on all nodes, although it may have been running before the cluster \
+             adopted it. To keep it running, revert the changes individually: 'relevo vip remove', or repeating 'relevo vip \
+             add' without --service, leaves it running. If it is to stop, disable it first"
         ),
         UnorderedStops { ids: String } = Other(
             "Restoring this checkpoint would delete the running resources {ids}, and stop them all at once, regardless of \
@@ -104,18 +104,10 @@ pub fn deleted_services(old: &Document, live: &Document) -> Vec<String> {
     deleted.filter(|id| !state.active(id).is_empty()).map(str::to_string).collect()
 }
 
-/// Refuses to delete the `--service` of a virtual IP. The CIB does not record whether its unit ran before the cluster
-/// adopted it, so stopping it may not restore the earlier state.
-fn require_no_adopted_service(deleted: &[String], live: &Document) -> Result<(), Error> {
-    for vip in vip::all(live) {
-        let runs_unit = |it: &Resource<'_>| vip.unit() == Some(it.agent().kind.trim_end_matches(".service"));
-        if let Some(service) = deleted.iter().filter_map(|id| Resource::find(live, id)).find(runs_unit) {
-            let report =
-                CheckpointReport::AdoptedService { service: service.id().into(), vip: vip.id.into() };
-            return Err(Error::failed(report));
-        }
-    }
-    Ok(())
+/// Whether a primitive is a cloned systemd unit, as the `--service` of a virtual IP is, even after that has been removed. The
+/// CIB does not record whether the unit ran before the cluster adopted it, so stopping it may not restore the earlier state.
+fn may_be_adopted(primitive: Resource<'_>) -> bool {
+    primitive.agent().class == "systemd" && primitive.outermost().is(Kind::Clone)
 }
 
 /// Replaces the configuration with that of a checkpoint. The status section is kept.
@@ -127,7 +119,7 @@ pub fn restore(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
 ///
 /// # Errors
 /// If the checkpoint has other cluster nodes, because corosync.conf is not restored with it. If it lacks several running
-/// services, because their order is deleted with them. If it lacks the running service of a virtual IP.
+/// services, because their order is deleted with them. If it lacks a running unit that the cluster may have adopted.
 pub fn restore_checked(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
     restore_if(env, number, |old, live| {
         let nodes = Vec::from_iter(changed_members(old, live));
@@ -136,7 +128,9 @@ pub fn restore_checked(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
         }
 
         let ids = deleted_services(old, live);
-        require_no_adopted_service(&ids, live)?;
+        if let Some(id) = ids.iter().find(|id| Resource::find(live, id).is_some_and(may_be_adopted)) {
+            return Err(Error::failed(CheckpointReport::AdoptedService { id: id.clone() }));
+        }
         if ids.len() > 1 {
             return Err(Error::failed(CheckpointReport::UnorderedStops { ids: ids.join(", ") }));
         }

@@ -374,8 +374,12 @@ mod tests {
 
         for old in [CIB, &without("hello-clone")] {
             let refusal = restore(old, &live.to_text()).unwrap_err();
-            assert!(refusal.contains("stop hello") && refusal.contains("relevo vip remove vip"), "{refusal}");
+            assert!(refusal.contains("stop hello") && refusal.contains("relevo vip remove"), "{refusal}");
         }
+
+        // This is what the removal of the virtual IP leaves.
+        let unit = "<clone id='c'><primitive id='hello' class='systemd' type='hello'/></clone></resources>";
+        assert!(restore(CIB, &CIB.replace("</resources>", unit)).unwrap_err().contains("stop hello"));
         assert_eq!(restore(&live.to_text().replace("\"60s\"", "\"90s\""), &live.to_text()), Ok(()));
     }
 

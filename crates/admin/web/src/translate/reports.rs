@@ -54,10 +54,10 @@ pub fn spanish_report(report: &Report) -> Option<String> {
             "El checkpoint {number} se escribió en mitad de una orden, así que su configuración está incompleta. Elija \
              «Deshacer» en la fila de esa orden"
         )),
-        CheckpointReport::AdoptedService { service, vip } => Some(format!(
-            "Restaurar este checkpoint detendría {service} en todos los nodos, aunque quizá ya estaba en ejecución antes de \
-             ser el servicio de {vip}. Para que siga en ejecución, use 'relevo vip remove {vip}', o repita 'relevo vip add' \
-             sin --service. Si debe detenerse, deshabilítelo antes"
+        CheckpointReport::AdoptedService { id } => Some(format!(
+            "Restaurar este checkpoint detendría {id} en todos los nodos, aunque quizá ya estaba en ejecución antes de que el \
+             clúster lo adoptara. Para que siga en ejecución, revierta los cambios uno a uno: 'relevo vip remove', o repetir \
+             'relevo vip add' sin --service, no lo detiene. Si debe detenerse, deshabilítelo antes"
         )),
         CheckpointReport::UnorderedStops { ids } => Some(format!(
             "Restaurar este checkpoint eliminaría los recursos en ejecución {ids} y los detendría todos a la vez, sin \
@@ -95,7 +95,7 @@ mod tests {
     #[test]
     fn the_refusals_about_a_virtual_ip_are_translated() {
         for report in [
-            Report::new(CheckpointReport::AdoptedService { service: "n3".into(), vip: "vip".into() }),
+            Report::new(CheckpointReport::AdoptedService { id: "n3".into() }),
             Report::new(SiteReport::Silent { node: "n3".into() }),
             Report::new(RemovalReport::WouldStop { ids: "db".into(), nodes: "n3".into() }),
         ] {
