@@ -253,11 +253,13 @@ fn both_sides_of_a_partition_report_what_they_see_and_then_share_it() {
     let majority =
         ["(open)", "Severity: warning", "nodes nodo4, nodo5 were lost", "app on nodo5: unavailable for"];
     o.until_says("nodo1", "relevo incidents last", &majority);
-    // The partition's new DC repeats the stop if it has planned before the result of the first one.
+    // The partition's new DC repeats the stop if it has planned before the result of the first one. The event log
+    // shows both as one if they have the same time and duration.
+    let report = o.c.ok("nodo5", "relevo incidents last");
     let stops =
         o.c.ok("nodo5", "grep -c 'Result of stop operation for app' /var/log/pacemaker/pacemaker.log");
-    let report = o.c.ok("nodo5", "relevo incidents last");
-    assert_eq!(report.matches("app was stopped").count().to_string(), stops.trim(), "{report}");
+    let stops: usize = stops.trim().parse().unwrap();
+    assert!((1..=stops).contains(&report.matches("app was stopped").count()), "{stops} stops: {report}");
     o.c.everywhere("nft delete table ip t");
     o.until_resolved("nodo5", &id, &["Unknown: from"]);
     o.until_resolved("nodo1", &id, &["Observed by"]);
