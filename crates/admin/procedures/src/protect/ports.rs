@@ -16,6 +16,7 @@ pub fn missing_ports(cib: &Document) -> Ports {
     let cluster = ClusterState::read(cib.clone(), &Settings::default());
     let nodes = protection::target_names(&cluster);
     let here = snapshot::live::facts(None).map_or_else(snapshot::live::host_name, |facts| facts.here);
+    #[allow(clippy::disallowed_methods, reason = "the actions metadata, list and status change nothing")]
     let Ok(mut fencer) = Fencer::open("relevo") else { return Ports::new() };
 
     let mut ports = Ports::new();
