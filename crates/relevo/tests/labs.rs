@@ -45,4 +45,5 @@ mod upgrade;
 mod vip;
 mod web_actions;
 mod web_operations;
+mod web_previews;
 mod web_ui;

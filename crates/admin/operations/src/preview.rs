@@ -18,9 +18,10 @@ impl Preview {
             Operation::Node(name, N::Fence | N::TestFencing) => return Some(Preview::NodeLoss(name)),
             Operation::Node(name, N::Stop | N::Remove) => Operation::Node(name, N::Standby(true)),
             Operation::Node(name, N::UndoDrain) => Operation::Node(name, N::Standby(false)),
-            Operation::Resource(..) | Operation::RemoveVirtualIp(_) | Operation::Node(_, N::Drain) => {
-                operation
-            }
+            Operation::Resource(..)
+            | Operation::MoveVirtualIp { .. }
+            | Operation::RemoveVirtualIp(_)
+            | Operation::Node(_, N::Drain) => operation,
             _ if operation.changes_only_cib() => operation,
             _ => return None,
         };

@@ -14,6 +14,19 @@ pub struct Effect {
     pub text: String,
     /// Whether it means an outage, or a risk of one.
     pub is_loss: bool,
+    /// What it states, if the text also quotes something that may vary by itself, such as the output of a check.
+    pub(crate) gist: Option<String>,
+}
+
+impl Effect {
+    pub fn new(text: String, is_loss: bool) -> Effect {
+        Effect { text, is_loss, gist: None }
+    }
+
+    /// What is compared between two previews.
+    pub(crate) fn gist(&self) -> &str {
+        self.gist.as_ref().unwrap_or(&self.text)
+    }
 }
 
 /// The preview of an action that consists of several commands.
@@ -29,8 +42,11 @@ pub fn failed_checks(l: Language, outlook: &Outlook, cib: &xml::Document) -> Vec
     let mut effects = Vec::new();
     for vip in vip::all(cib) {
         let changes = outlook.found.changes.iter().filter(|change| change.resource == vip.leader.id());
-        let texts = changes.flat_map(|change| &change.to).filter_map(|node| failed_check(l, &vip, node));
-        effects.extend(texts.map(|text| Effect { text, is_loss: true }));
+        for node in changes.flat_map(|change| &change.to) {
+            let Some(text) = failed_check(l, &vip, node) else { continue };
+            let gist = Some(format!("a check of {} fails on {node}", vip.id));
+            effects.push(Effect { text, is_loss: true, gist });
+        }
     }
     effects
 }
@@ -45,7 +61,7 @@ pub fn abandoned(l: Language, outlook: &Outlook, deleted: &[String]) -> Vec<Effe
             "{id} is deleted, but keeps running outside the cluster's control. Disable it first to stop it.",
             "{id} se elimina, pero sigue en ejecución fuera del control del clúster. Deshabilítelo antes para detenerlo."
         );
-        Effect { text, is_loss: true }
+        Effect::new(text, true)
     };
     deleted.iter().filter(|id| !stops(id)).map(warning).collect()
 }
@@ -57,7 +73,7 @@ pub fn assumed_checks(l: Language) -> Effect {
         "This assumes that the restored health checks pass on all nodes.",
         "Se supone que las comprobaciones de salud restauradas se superan en todos los nodos."
     );
-    Effect { text, is_loss: false }
+    Effect::new(text, false)
 }
 
 /// The warning of any preview while these nodes await fencing, which the prediction assumes to have succeeded.
@@ -72,7 +88,7 @@ pub fn pending_fencing(l: Language, nodes: &[String]) -> Option<Effect> {
         "The cluster is waiting to fence {nodes}. Until that succeeds, a resource that is stopped cannot start again. The following assumes that it has succeeded.",
         "El clúster está esperando el fencing de {nodes}. Hasta que se complete, un recurso que se detenga no podrá volver a iniciarse. Lo siguiente supone que ya se ha completado."
     );
-    Some(Effect { text, is_loss: true })
+    Some(Effect::new(text, true))
 }
 
 /// Says why a node is unhealthy for a virtual IP, if it is.
@@ -90,9 +106,11 @@ pub fn failed_check(l: Language, vip: &VirtualIp<'_>, node: &str) -> Option<Stri
 pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
     let Outlook { scenario, found, protection, .. } = outlook;
     let mut effects = Vec::new();
-    let mut add = |text: String, is_loss: bool| effects.push(Effect { text, is_loss });
     if !scenario.lost.is_empty() && !scenario.keeps_quorum {
-        add(say!(l, "The remaining nodes have no quorum.", "Los nodos restantes no tienen quórum."), true);
+        effects.push(Effect::new(
+            say!(l, "The remaining nodes have no quorum.", "Los nodos restantes no tienen quórum."),
+            true,
+        ));
     }
     if !found.fenced.is_empty() {
         let nodes = l.list(&found.fenced);
@@ -101,15 +119,15 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
             "{nodes} must be fenced before any resource is recovered.",
             "Hay que hacer fencing de {nodes} antes de recuperar los recursos."
         );
-        add(text, false);
+        effects.push(Effect::new(text, false));
     }
     if let Some(protection) = protection {
-        add(format!("{}.", protection.verdict.text(l).trim_end_matches('.')), true);
+        effects.push(Effect::new(format!("{}.", protection.verdict.text(l).trim_end_matches('.')), true));
     }
     let changes = outlook.shown_changes();
     for change in &changes {
         if change.kind == Kind::Stalled {
-            add(format!("{}.", change.text(l)), true);
+            effects.push(Effect::new(format!("{}.", change.text(l)), true));
             continue;
         }
         if change.kind == Kind::Stop
@@ -117,30 +135,31 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
         {
             let id = &change.resource;
             let nodes = l.list(&change.from);
-            add(
+            effects.push(Effect::new(
                 say!(l, "{id} stops on {nodes} and is deleted.", "{id} se detiene en {nodes} y se elimina."),
                 true,
-            );
+            ));
             continue;
         }
 
         let reason = change.obstacle.as_ref().map(|reason| format!(": {}", reason.kind.text(l)));
         let is_loss = change.to.is_empty() && !change.from.is_empty() && change.kind != Kind::Demote;
-        add(format!("{}{}.", change.text(l), reason.unwrap_or_default()), is_loss);
+        let text = format!("{}{}.", change.text(l), reason.unwrap_or_default());
+        effects.push(Effect { text, is_loss, gist: Some(change.text(l)) });
     }
     if changes.is_empty() {
-        add(
+        effects.push(Effect::new(
             say!(
                 l,
                 "No resource is started, stopped or moved.",
                 "No se inicia, detiene ni mueve ningún recurso."
             ),
             false,
-        );
+        ));
     }
     for pair in &outlook.untied {
         let text = pair.text();
-        add(say!(l, "{text}", "{text:#}"), false);
+        effects.push(Effect::new(say!(l, "{text}", "{text:#}"), false));
     }
     if !found.is_settled {
         let text = say!(
@@ -148,7 +167,7 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
             "The cluster would not stabilize: it would keep moving resources.",
             "El clúster no se estabilizaría: seguiría moviendo recursos."
         );
-        add(text, true);
+        effects.push(Effect::new(text, true));
     }
     effects
 }

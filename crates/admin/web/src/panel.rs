@@ -3,6 +3,7 @@
 mod fencing;
 mod fields;
 mod parameters;
+mod receipt;
 
 use maud::{Markup, html};
 use operations::{Operation, Preview};
@@ -11,6 +12,7 @@ use snapshot::Snapshot;
 pub use fencing::{FencingOffer, FencingOutcome};
 use fields::input;
 pub use parameters::{Agent, Parameter};
+pub use receipt::{Outdated, Receipt};
 
 use crate::actions::fields::{AGENT, ID, NAME, NODE, RESOURCE, VALUE};
 use crate::actions::resources::{INTERVAL, META, MOVE_KEEP, TIMEOUT};
@@ -41,6 +43,9 @@ pub struct Panel {
     pub names: Vec<Parameter>,
     /// The [`Panel::fingerprint`] of the action's object when the form was rendered.
     pub seen: String,
+    /// What the form shows; `None` if its preview could not be completed.
+    pub receipt: Option<Receipt>,
+    pub outdated: Option<Outdated>,
     /// The result of [`Panel::caution_for`].
     pub caution: Option<String>,
     /// The warnings of a successful preview.
@@ -68,8 +73,6 @@ pub enum Stage {
     NoAgent { reason: String },
     /// The resource would return as soon as the temporary constraint of a move is removed.
     MovesBack,
-    /// Another user has changed the object since the form was rendered.
-    Overtaken { by: String },
     /// The object has been deleted since the form was rendered.
     Gone { by: String },
 }
@@ -147,6 +150,8 @@ impl Panel {
             current,
             names: Vec::new(),
             seen: String::new(),
+            receipt: None,
+            outdated: None,
             caution: None,
             warnings: Vec::new(),
             explanations: Vec::new(),
@@ -380,13 +385,17 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                 input type="hidden" name="do" value=(action.name);
                 input type="hidden" name="back" value=(view.address());
                 input type="hidden" name="seen" value=(panel.seen);
+                @if let Some(receipt) = &panel.receipt { input type="hidden" name=(receipt::FIELD) value=(receipt); }
                 input type="hidden" name=(FIXED) value=(panel.form.text(FIXED));
                 @for field in hidden { input type="hidden" name=(field.name) value=(panel.form.text(field.name)); }
                 @for slot in first { (input(l, panel, *slot, snapshot)) }
                 (parameters::render(l, panel, snapshot))
                 @if !needs_agent { @for slot in last { (input(l, panel, *slot, snapshot)) } }
                 @if action.logs_in() { (password(l)) }
-                div.outcome { (outcome(panel, view, viewer)) }
+                div.outcome {
+                    @if let Some(reason) = &panel.outdated { p.bad role="alert" { (outdated(l, reason)) } }
+                    (outcome(panel, view, viewer))
+                }
                 @if can_force {
                     label.check { input type="checkbox" name="force" value=(options); span { (l.say("Override the errors", "Forzar a pesar de los errores")) } }
                 }
@@ -394,7 +403,7 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                     @if !action.is_simulation() && (ready || can_force || action.logs_in()) {
                         button.a.p.danger[action.is_dangerous] name="step" value="go" { (l.say("Apply", "Aplicar")) }
                     }
-                    @if matches!(panel.stage, Stage::Refused { .. } | Stage::Overtaken { .. }) && !has_fields && !can_force {
+                    @if matches!(panel.stage, Stage::Refused { .. }) && !has_fields && !can_force {
                         button.a name="step" value="look" { (l.say("Retry", "Reintentar")) }
                     }
                     @if moves_back { button.a.p name="do" value=(MOVE_KEEP.name) { (MOVE_KEEP.title(l)) } }
@@ -407,6 +416,21 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                 }
             }
         }
+    }
+}
+
+fn outdated(l: Language, reason: &Outdated) -> String {
+    match reason {
+        Outdated::Object { by } => say!(
+            l,
+            "The configuration was changed in the meantime by {by}. Nothing was applied. Review the current values and try again.",
+            "La configuración ha sido modificada entretanto por {by}. No se ha aplicado nada. Revise los valores actuales e inténtelo de nuevo."
+        ),
+        Outdated::Outcome => say!(
+            l,
+            "The cluster has changed since the preview. Nothing was applied. Review the new preview and its warnings.",
+            "El clúster ha cambiado desde la vista previa. No se ha aplicado nada. Revise la nueva vista previa y sus avisos."
+        ),
     }
 }
 
@@ -431,10 +455,6 @@ fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
                 @let fields = [(RESOURCE, about), (NAME, "resource-stickiness"), (VALUE, "100")];
                 p { (act_named(viewer, view, &META, &fields, l.say("Set stickiness", "Definir stickiness"))) }
             }
-            Stage::Overtaken { by } => p.bad role="alert" {
-                (l.say("The configuration was changed in the meantime by ", "La configuración ha sido modificada entretanto por ")) (by)
-                (l.say(". Nothing was applied. Review the current values and try again.", ". No se ha aplicado nada. Revise los valores actuales e inténtelo de nuevo."))
-            },
             Stage::Gone { by } => p.bad role="alert" {
                 (panel.about()) (l.say(" no longer exists. Nothing was applied. The last change was made by ", " ya no existe. No se ha aplicado nada. El último cambio lo hizo ")) (by) "."
             },

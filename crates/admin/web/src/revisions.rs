@@ -96,13 +96,13 @@ impl Reversal {
                 "This checkpoint was written in the middle of a command, so its configuration may be incomplete.",
                 "Este checkpoint se escribió en mitad de una orden, así que su configuración puede estar incompleta."
             );
-            effects.push(Effect { text, is_loss: true });
+            effects.push(Effect::new(text, true));
         }
 
         let mut summaries = self.steps.iter().rev().filter_map(|step| step.summary(l, zone));
         if let Some(first) = summaries.next() {
             let text = say!(l, "Undoes the change {first}.", "Deshace el cambio {first}.");
-            effects.push(Effect { text, is_loss: false });
+            effects.push(Effect::new(text, false));
         }
         for later in summaries.by_ref().take(LATER_MAX) {
             let text = say!(
@@ -110,13 +110,13 @@ impl Reversal {
                 "Also reverts the later change {later}.",
                 "Revierte también el cambio posterior {later}."
             );
-            effects.push(Effect { text, is_loss: true });
+            effects.push(Effect::new(text, true));
         }
         let more = summaries.count();
         if more > 0 {
             let text =
                 say!(l, "Further changes that it reverts: {more}.", "Otros cambios que revierte: {more}.");
-            effects.push(Effect { text, is_loss: true });
+            effects.push(Effect::new(text, true));
         }
         effects
     }

@@ -293,7 +293,7 @@ fn a_form_is_previewed_before_it_can_be_applied() {
     let page =
         |panel: &Panel| document(&scene, &View::Overview, &viewer(ALL), Some(Sheet::Action(panel)), None);
     assert!(!page(&panel).contains("value=\"go\""), "nothing to do before it was looked at");
-    let effects = Some(vec![Effect { text: "ip moves from n1 to n2.".into(), is_loss: false }]);
+    let effects = Some(vec![Effect::new("ip moves from n1 to n2.".into(), false)]);
     panel.stage = Stage::Ready { command: "pcs resource move ip n2".into(), effects };
     let page = page(&panel);
     for part in ["ip moves from n1 to n2.", "value=\"go\"", "pcs resource move ip n2", "name=\"looked\""] {

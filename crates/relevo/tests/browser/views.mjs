@@ -80,7 +80,7 @@ await inspect(page, "restore");
 await act(other, "/manage/settings", "property", { name: "batch-limit", value: "9" });
 await page.click("button[value=go]");
 await sees("The configuration was changed in the meantime");
-await page.click("button[value=look]");
+await page.locator(".effects").getByText("batch-limit=9").waitFor();
 await page.click("button[value=go]");
 console.log(`command: ${await page.locator("#told .notice.ok code").textContent()}`);
 await open(constraint);

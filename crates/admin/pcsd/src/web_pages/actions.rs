@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use snapshot::{NodeKind, Snapshot};
 use web::actions::fields::ADDRESS;
 use web::actions::{Command, Override};
-use web::panel::{FencingOffer, FencingOutcome, Stage};
+use web::panel::{FencingOffer, FencingOutcome, Outdated, Receipt, Stage};
 use web::{ClusterState, Flash, Form, Job, Language, Panel, Plan, Running, Sheet, View, Viewer};
 
 use crate::auth::access;
@@ -27,7 +27,7 @@ use crate::web_pages::jobs::{Ended, QUICK};
 use crate::web_pages::live_state::Observed;
 use crate::worker::client;
 use crate::worker::client::{Call, Outcome};
-use crate::worker::protocol::Request as WorkerRequest;
+use crate::worker::protocol::{Message, Request as WorkerRequest};
 
 /// The timeout of a preview.
 pub const PREVIEW_TIMEOUT: Duration = Duration::from_secs(20);
@@ -104,48 +104,72 @@ pub async fn prepare(
     panel.seen = now(shown, &panel);
     panel.caution = panel.caution_for(running(shown), language);
     form_data::load(shared, user, shown, &mut panel).await;
+
+    let command = command_of(shown, &panel);
+    let reports = match &command {
+        Some(command) => preview(user, shown, language, &mut panel, command.text()).await,
+        None => Some(Vec::new()),
+    };
+    panel.receipt = reports.map(|reports| Receipt::of(&panel, command, &reports, language));
+    panel
+}
+
+/// Sets the stage of a complete form. Returns the gist of each warning and error that it shows; `None` if the preview could
+/// not be completed.
+async fn preview(
+    user: &User,
+    shown: &Observed,
+    language: Language,
+    panel: &mut Panel,
+    command: String,
+) -> Option<Vec<String>> {
     if !panel.has_been_asked() || matches!(panel.stage, Stage::NoAgent { .. }) {
-        return panel;
+        return Some(Vec::new());
     }
-    let Some(command) = command_of(shown, &panel) else { return panel };
-    let command = command.text();
     if let Some(text) = panel.refusal(running(shown), language) {
-        panel.stage = Stage::Refused { command, text, overrides: Vec::new() };
-        return panel;
+        panel.stage = Stage::Refused { command, text: text.clone(), overrides: Vec::new() };
+        return Some(vec![text]);
     }
-    let Some(request) = preview_request(shown, &panel, language) else {
+    let Some(request) = preview_request(shown, panel, language) else {
         panel.stage = Stage::Ready { command, effects: None };
-        return panel;
+        return Some(Vec::new());
     };
 
     let mut outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
     // An operation that fails on a copy of the CIB would fail on the cluster too.
-    if outcome.has_error(Code::ResourceMoveAutocleanSimulationFailure) {
-        panel.stage = Stage::MovesBack;
-        return panel;
-    }
     if !outcome.is_success() {
-        refuse(&mut panel, command, &outcome, language);
-        return panel;
+        if outcome.has_error(Code::ResourceMoveAutocleanSimulationFailure) {
+            panel.stage = Stage::MovesBack;
+        } else {
+            refuse(panel, command, &outcome, language);
+        }
+        let errors = outcome.reports.iter().filter(|report| report.is_error());
+        return outcome.abort_reason().is_none().then(|| errors.map(Message::gist).collect());
     }
-    if let Err(error) = show_preview(&mut panel, command, &request, outcome.result.take()) {
+    if let Err(error) = show_preview(panel, command, &request, outcome.result.take()) {
         let text = format!("The preview cannot be read: {error}");
         panel.stage = Stage::Refused { command: String::new(), text, overrides: Vec::new() };
+        return None;
     }
 
     // Other operations warn of checks that they skip on a copy of the CIB.
-    if panel.agent.is_some() || panel.plan.is_some() {
-        panel.warnings = warnings(&outcome, language);
+    if panel.agent.is_none() && panel.plan.is_none() {
+        return Some(Vec::new());
     }
-    panel
+    panel.warnings = warnings(&outcome, language);
+    Some(shown_warnings(&outcome).map(Message::gist).collect())
 }
 
-fn warnings(outcome: &Outcome, language: Language) -> Vec<String> {
+fn shown_warnings(outcome: &Outcome) -> impl Iterator<Item = &Message> {
     // The omitted warning only describes an option of pcs.
     let shown = outcome.reports.iter().filter(|report| {
         report.severity == Severity::Warning && report.code != Code::AgentSelfValidationAutoOnWithWarnings
     });
-    shown.take(EXPLANATIONS_MAX).map(|report| short(report.text_in(language))).collect()
+    shown.take(EXPLANATIONS_MAX)
+}
+
+fn warnings(outcome: &Outcome, language: Language) -> Vec<String> {
+    shown_warnings(outcome).map(|report| short(report.text_in(language))).collect()
 }
 
 /// Puts the result of a preview into the form.
@@ -261,20 +285,56 @@ impl ActionContext<'_> {
         Html(web::document(&self.shown.scene, self.view, self.viewer, sheet, None)).into_response()
     }
 
+    /// The form with a new preview, unless what the user has confirmed is still true.
+    async fn renewed_if_outdated(&self, panel: &Panel) -> Option<Panel> {
+        let object = now(self.shown, panel);
+        let is_edited = panel.form.optional("seen").is_some_and(|seen| seen != object);
+        let confirmed = Receipt::posted(&panel.form);
+        if !is_edited && confirmed.is_none() {
+            return None;
+        }
+
+        let mut panel = panel.clone();
+        if let Some(confirmed) = &confirmed {
+            panel.form.set("force", &confirmed.force);
+        }
+        let mut panel = prepare(self.shared, self.user, self.shown, self.viewer.language, panel).await;
+
+        if is_edited {
+            let by = snapshot(self.shown).map(|snapshot| snapshot.change.user.clone()).unwrap_or_default();
+            if object.is_empty() {
+                panel.stage = Stage::Gone { by };
+            } else {
+                panel.outdated = Some(Outdated::Object { by });
+            }
+        } else if panel.receipt == confirmed {
+            return None;
+        } else if panel.receipt.as_ref().zip(confirmed).is_some_and(|(new, old)| new.has_same_request(&old)) {
+            panel.outdated = Some(Outdated::Outcome);
+        }
+        Some(panel)
+    }
+
+    /// The running job that an earlier click has started for this form.
+    fn running_job(&self, panel: &Panel) -> Option<String> {
+        self.shared.jobs.same(self.user, &command_of(self.shown, panel)?)
+    }
+
     /// Runs the action, unless it differs from what the user confirmed. Returns the view with its progress or result, or
     /// else the form.
     async fn execute(&self, panel: Panel, peer: &Peer) -> Result<View, Box<Panel>> {
         let again = |panel| async {
             Box::new(prepare(self.shared, self.user, self.shown, self.viewer.language, panel).await)
         };
-        let seen = panel.form.text("seen").to_string();
-        let is = now(self.shown, &panel);
-        if !seen.is_empty() && seen != is {
-            let by = snapshot(self.shown).map(|snapshot| snapshot.change.user.clone()).unwrap_or_default();
-            let mut panel = again(panel).await;
-            panel.stage = if is.is_empty() { Stage::Gone { by } } else { Stage::Overtaken { by } };
-            return Err(panel);
+        // The job of a first click has changed the cluster, so a second click must not be told that nothing was applied.
+        if let Some(id) = self.running_job(&panel) {
+            return Ok(View::Job(id));
         }
+        if let Some(renewed) = self.renewed_if_outdated(&panel).await {
+            // The first click may have started its job during the preview.
+            return self.running_job(&panel).map(View::Job).ok_or(Box::new(renewed));
+        }
+
         let (Some(command), Some(operation)) =
             (command_of(self.shown, &panel), panel.operation(running(self.shown)))
         else {
@@ -429,6 +489,21 @@ mod tests {
         let expected = "'a' does not exist\n'b' is in use".to_string();
         assert_eq!(refusal("", &reports), (expected, vec![Override::Force]));
         assert_eq!(refusal("", &reports[..1]).0, "a: done");
+    }
+
+    #[test]
+    fn reports_are_compared_without_the_output_of_agents() {
+        use admin::resource::SelfValidationReport;
+
+        let gist = |report| message(&report).gist();
+        let output = |result: &str| SelfValidationReport::Output { result: result.into() };
+        let earlier = gist(Report::warning(output("10:00:01 no answer")));
+        assert_eq!(earlier, gist(Report::warning(output("10:00:09 no answer"))));
+        assert_ne!(earlier, gist(Report::new(output("10:00:01 no answer"))));
+        assert_ne!(
+            gist(Report::warning(Test::Text { text: "n1" })),
+            gist(Report::warning(Test::Text { text: "n2" }))
+        );
     }
 
     #[test]

@@ -155,6 +155,24 @@ fn stop_first(trial: &mut Trial, mut deleted: Document) -> Result<Document, Erro
     Ok(deleted)
 }
 
+/// Makes the checks of the move of a virtual IP, and returns the resource that its other parts follow; `None` if it is on that
+/// node already.
+fn leader_to_move(env: &mut Env<'_>, id: &str, node: Option<&str>) -> Result<Option<String>, Error> {
+    let cib = env.load()?;
+    let mut copy = MemoryStore(cib.clone());
+    let env = &mut Env::new(env.paths, &mut copy, &mut *env.reporter);
+
+    // On a copy, a move that has passed its checks fails only for lack of a cluster.
+    let Err(error) = ::vip::move_to(env, id, node) else { return Ok(None) };
+    if env.need_live().err().as_ref() != Some(&error) {
+        return Err(error);
+    }
+
+    let all = vip::all(&cib);
+    let own = all.iter().find(|vip| vip.id == id || vip.addresses().any(|(address, _)| address.id() == id));
+    Ok(Some(own.map_or(id, |vip| vip.leader.id()).into()))
+}
+
 /// Operations that need a running cluster are replaced by changes with the same effect.
 fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(), Error> {
     let cib = match operation {
@@ -169,6 +187,11 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
                 trial.cib(),
                 &resource::MoveAutoclean { id, node, promoted_only, ..Default::default() },
             )?
+        }
+        Operation::MoveVirtualIp { id, node } => {
+            let Some(leader) = leader_to_move(env, &id, node.as_deref())? else { return Ok(()) };
+            let operation = ResourceOperation::Move { node, promoted_only: false };
+            return apply(env, trial, Operation::Resource(leader, operation));
         }
         Operation::Resource(id, ResourceOperation::Restart) => {
             let request = resource::Enable { ids: vec![id.clone()], ..Default::default() };
@@ -374,6 +397,27 @@ mod tests {
         let other = "<primitive id='db' class='ocf' provider='pacemaker' type='Dummy'/></resources>";
         let refusal = restore(CIB, &healthy(&CIB.replace("</resources>", other))).unwrap_err();
         assert!(refusal.contains("hello, vip, db") && refusal.contains("Disable them first"), "{refusal}");
+    }
+
+    #[test]
+    fn the_move_of_a_virtual_ip_lists_what_follows_it() {
+        let colocated = "<rsc_colocation id='c' rsc='web' with-rsc='vip' score='INFINITY'/>";
+        let text = CIB.replace("<rsc_location id='l' rsc='web' node='n1' score='10'/>", colocated);
+        let mut cib = Document::parse(&with_virtual_ip(&text)).unwrap();
+        assume_passing(&new_checks(&Document::parse(CIB).unwrap(), &cib), &mut cib);
+        let cib = what_if::at_rest(cib, 0, Zone::Fixed(0)).unwrap();
+        let shown = |node: &str| {
+            let (paths, mut store, mut reports) = (Paths::default(), MemoryStore(cib.clone()), Vec::new());
+            let operation = Operation::MoveVirtualIp { id: "vip".into(), node: Some(node.into()) };
+            let env = &mut Env::new(&paths, &mut store, &mut reports);
+            let effects = effects(env, Preview::of(operation).unwrap(), Language::English)?;
+            Ok::<_, Error>(effects.into_iter().map(|effect| effect.text).collect::<BTreeSet<_>>())
+        };
+
+        let moves = ["vip moves from n1 to n2.", "web moves from n1 to n2."];
+        assert_eq!(shown("n2"), Ok(moves.map(String::from).into()));
+        assert_eq!(shown("n1"), Ok(["No resource is started, stopped or moved.".to_string()].into()));
+        assert!(shown("n9").unwrap_err().to_string().contains("'n9' is not one of the nodes"));
     }
 
     #[test]

@@ -11,6 +11,8 @@ use web::{Language, Progress};
 pub const OPTION: &str = "worker";
 /// The variable with the groups of the worker's user, one to a line. `CIB_user_groups` cannot hold a name with a space.
 pub const GROUPS_VARIABLE: &str = "RELEVO_WORKER_GROUPS";
+/// The fields of reports that quote an agent or a check.
+const QUOTATIONS: [&str; 2] = ["result", "problem"];
 
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Request {
@@ -108,6 +110,17 @@ impl Message {
 
     pub fn text_in(&self, language: Language) -> &str {
         self.spanish.as_ref().filter(|_| language == Language::Spanish).unwrap_or(&self.text)
+    }
+
+    /// What is compared between two previews. A quotation is left out, because it may contain a time or a counter.
+    pub fn gist(&self) -> String {
+        let mut payload = self.json["message"]["payload"].as_object().cloned().unwrap_or_default();
+        if !QUOTATIONS.iter().any(|name| payload.contains_key(*name)) {
+            return self.line();
+        }
+
+        payload.retain(|name, _| !QUOTATIONS.contains(&name.as_str()));
+        format!("{:?} {:?} {}", self.severity, self.code, Value::Object(payload))
     }
 
     /// The text and the option that overrides it. pcs-web-ui offers to force a request when it finds `--force`.

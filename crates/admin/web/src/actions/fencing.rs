@@ -3,6 +3,7 @@
 use operations::{ClusterOperation as C, NodeOperation as N, Operation, ResourceOperation as R};
 use privileges::Privilege;
 use scheduler::ClusterState;
+use snapshot::NodeState;
 
 use super::Argument::{Fixed, Flag, List, Named, NamedOptional, Parameters, Required};
 use super::fields::{AGENT, ID, NODE, RESOURCE};
@@ -39,6 +40,7 @@ actions! {
         |form| on_node(form, N::Fence),
     )
     .about(NODE)
+    .warns_if(not_awaiting_fencing)
     .note(
         "The node's fence device reboots or isolates it, without a clean shutdown.",
         "El dispositivo de fencing reinicia o aísla el nodo, sin un apagado ordenado.",
@@ -65,6 +67,7 @@ actions! {
         |form| on_node(form, N::ConfirmFenced),
     )
     .about(NODE)
+    .warns_if(not_awaiting_fencing)
     .dangerous()
     .note(
         "Confirm only after you have verified that the node is powered off. If it is still running, its resources will run on two nodes, which can destroy data.",
@@ -209,6 +212,24 @@ actions! {
     )
     .about(RESOURCE)
     .then(Sequel::Open(&PROTECT));
+}
+
+/// The state of the form's node, unless it awaits fencing. A form that was opened in another state is thereby outdated.
+fn not_awaiting_fencing(form: &Values<'_>, l: Language) -> Option<String> {
+    let node = form.text(NODE);
+    match form.running?.snapshot.node(&node)?.state {
+        NodeState::Lost => None,
+        NodeState::Offline => Some(say!(
+            l,
+            "{node} is offline, and the cluster is not waiting to fence it. It may have been fenced already.",
+            "{node} está fuera de línea, y el clúster no espera su fencing. Puede que ya se haya completado."
+        )),
+        _ => Some(say!(
+            l,
+            "{node} is online, and the cluster is not waiting to fence it.",
+            "{node} está en línea, y el clúster no espera su fencing."
+        )),
+    }
 }
 
 /// The warning of a form that adds a node, if the fence devices know only the nodes that they list.

@@ -71,7 +71,7 @@ actions! {
         |form| Operation::MoveVirtualIp { id: form.text(RESOURCE), node: form.optional(NODE) },
     )
     .about(RESOURCE)
-    .refused_if(unfit_targets);
+    .refused_if(|form, l| in_maintenance(form, l).or_else(|| unfit_targets(form, l)));
 
     pub static VIP_REMOVE: Action = Action::new(
         "vip-remove",
@@ -174,6 +174,17 @@ actions! {
         "Starts or readmits the nodes that are outside the cluster, and enables the disabled parts of the virtual IP.",
         "Inicia o readmite los nodos que están fuera del clúster y habilita las partes deshabilitadas de la IP virtual.",
     );
+}
+
+fn in_maintenance(form: &Values<'_>, l: Language) -> Option<String> {
+    if !form.running?.snapshot.is_maintenance {
+        return None;
+    }
+    Some(say!(
+        l,
+        "The cluster is in maintenance mode, so it moves nothing. Set the property maintenance-mode to false first.",
+        "El clúster está en modo de mantenimiento, así que no mueve nada. Ponga antes la propiedad maintenance-mode a false."
+    ))
 }
 
 fn add(request: Request) -> Operation {

@@ -225,12 +225,12 @@ fn effects(l: Language, proposal: &Proposal, plan: &Plan) -> Vec<Effect> {
         Language::English => plan.risk(),
         Language::Spanish => spanish_risk(plan),
     };
-    let notes = proposal.notes(plan).into_iter().map(|text| Effect { text, is_loss: false });
+    let notes = proposal.notes(plan).into_iter().map(|text| Effect::new(text, false));
     let is_loss = plan
         .steps
         .iter()
         .any(|step| matches!(step, Step::FormatDisk { .. } | Step::Restart(_) | Step::StopAll));
-    [Effect { text: risk, is_loss }].into_iter().chain(notes).collect()
+    [Effect::new(risk, is_loss)].into_iter().chain(notes).collect()
 }
 
 /// The translation of [`Plan::risk`].

@@ -3,7 +3,7 @@
 use base::Role;
 use maud::{Markup, html};
 use snapshot::health::Level;
-use snapshot::{Collection, Failure, Node, NodeKind, NodeState, Resource, Snapshot, State};
+use snapshot::{Absence, Collection, Failure, Node, NodeKind, NodeState, Resource, Snapshot, State};
 
 use super::picture::{more, runs_on};
 use crate::actions::fields::RESOURCE;
@@ -87,7 +87,7 @@ impl Cards<'_> {
                 small { (super::nodes::facts(l, snapshot, node, node.kind != NodeKind::Member)) }
                 ul.services { @for one in here.iter().take(limit) { (self.service(one, node)) } }
                 @if here.len() > limit { p { (more(l, here.len() - limit, Filter { node: node.name.clone(), ..Filter::default() })) } }
-                @if here.is_empty() { p.soft { (l.say("No resources", "Sin recursos")) } }
+                @if here.is_empty() { p.soft { (without_resources(l, snapshot, node)) } }
                 (checks(l, node.checks.iter().take(CARD_ITEMS_MAX)))
                 @if let Some(action) = action { div.acts { (act_on(viewer, view, action, &node.name)) } }
             }
@@ -178,6 +178,18 @@ impl Cards<'_> {
         let buttons = html! { (buttons) @if failure.is_some() { (clean_up) } };
         let reason = failure.map(|failure| failure.text.as_str());
         html! { li { (chip(resource, tone, &detail, reason, buttons)) } }
+    }
+}
+
+/// The text of a card that lists no resource. Without fencing, the cluster only assumes that a lost node runs none.
+fn without_resources(l: Language, snapshot: &Snapshot, node: &Node) -> &'static str {
+    if snapshot.is_fencing_off && node.absence == Some(Absence::Lost) {
+        l.say(
+            "Not fenced: it may still be running resources",
+            "Sin fencing: puede que siga ejecutando recursos",
+        )
+    } else {
+        l.say("No resources", "Sin recursos")
     }
 }
 
