@@ -87,7 +87,7 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     c.lab.strip("strip-a", "lies").unwrap();
     c.ok(&active, &format!("pcs stonith fence {other}.example.com"));
     c.until("the address is here", |c| c.holders() == [active.clone()]);
-    assert_ne!(c.run(&other, "systemctl is-active corosync pacemaker").0, 0);
+    c.until("the target has left", |c| c.run(&other, "systemctl is-active corosync pacemaker").0 != 0);
 }
 
 /// There is no fence device. A process named sbd stands in for SBD, and the test cuts the power as a watchdog would.
