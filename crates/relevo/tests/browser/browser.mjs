@@ -5,6 +5,8 @@ import { inspect, judge } from "./inspect.mjs";
 
 export const PASSWORD = process.env.PASSWORD;
 const TIMEOUT_MS = Number(process.env.TIMEOUT_MS ?? 30_000);
+// A preview changes with each step of a transition that is under way.
+const PREVIEWS_MAX = 6;
 
 export function check(holds, text) {
   if (!holds) throw new Error(text);
@@ -69,9 +71,34 @@ export async function click(control) {
   await Promise.all([control.page().waitForEvent("domcontentloaded"), control.click()]);
 }
 
+// Presses "Apply", and returns the effects that were confirmed. If the cluster was still reacting to an earlier step during
+// the preview, the form returns with a new one. That is accepted only if the new preview really differs.
+export async function confirm(page) {
+  const panel = page.locator("section#panel");
+  const outdated = panel.getByRole("alert").getByText(/^(The cluster has changed since the preview|El clúster ha cambiado desde la vista previa)/);
+  const force = panel.locator("[name=force]");
+  const shown = async () => (await panel.locator(":scope > *:not(form), .outcome > *").allTextContents()).join("\n");
+
+  const isForced = (await force.count()) > 0 && (await force.isChecked());
+  let confirmed = await shown();
+  for (let previews = 0; previews < PREVIEWS_MAX; previews++) {
+    const effects = await panel.locator(".effects li").allTextContents();
+    if (isForced && (await force.count()) > 0) await force.check();
+    const posted = page.waitForResponse((response) => response.request().method() === "POST");
+    const [answer] = await Promise.all([posted, click(panel.locator("button[value=go]"))]);
+    // An action that has started redirects to its progress.
+    if (answer.status() !== 200 || (await outdated.count()) === 0) return effects;
+
+    const renewed = (await shown()).replace(`${await outdated.textContent()}\n`, "");
+    check(renewed !== confirmed, `an unchanged preview is called outdated: ${renewed}`);
+    confirmed = renewed;
+  }
+  throw new Error(`the preview keeps changing: ${confirmed}`);
+}
+
 // Applies the open form, and waits for its success.
 export async function apply(page) {
-  await click(page.locator("button[value=go]"));
+  await confirm(page);
   const refused = page.locator("section#panel [role=alert]");
   await page.locator("#told .notice.ok").or(refused).first().waitFor({ timeout: 10 * TIMEOUT_MS });
   check((await refused.count()) === 0, (await refused.allTextContents()).join());
@@ -133,8 +160,7 @@ export async function complete(page, action, fields = {}) {
     await force.check();
   }
   await inspect(page, `${action}-2-preview`);
-  const effects = await panel.locator(".effects li").allTextContents();
-  await Promise.all([page.waitForEvent("domcontentloaded"), go.click()]);
+  const effects = await confirm(page);
   const told = page.locator("#told .notice.ok");
   const refused = page.locator("section#panel [role=alert]");
   await told.or(refused).first().waitFor();

@@ -1,6 +1,6 @@
 // A standby and a move of the resource LOCAL, which runs on nodo1 and fails to start on nodo2.
 
-import { apply, check, click, start, team } from "./browser.mjs";
+import { apply, check, click, confirm, start, team } from "./browser.mjs";
 import { inspect } from "./inspect.mjs";
 
 const { language, say, administrator, writer, leave } = await team(await start(), "nodo1.example.com");
@@ -10,7 +10,7 @@ const card = (name) => page.locator("article.node").filter({ has: page.getByRole
 const move = () => click(card("nodo1").locator(".chip").filter({ hasText: "LOCAL" }).getByRole("link", { name: say("Move", "Mover") }));
 
 async function applyInVain(words) {
-  await click(page.locator("button[value=go]"));
+  await confirm(page);
   await alert.getByText(words).waitFor({ timeout: 300_000 });
 }
 

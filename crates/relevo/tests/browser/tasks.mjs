@@ -1,5 +1,5 @@
 // Common tasks that take several steps, on a cluster with CLUSTER_IP.
-import { act, check, complete, start, visitor } from "./browser.mjs";
+import { act, check, complete, confirm, start, visitor } from "./browser.mjs";
 import { inspect, judge } from "./inspect.mjs";
 
 const browser = await start();
@@ -61,7 +61,7 @@ for (const action of ["Unmanage", "Manage", "Disable", "Enable"]) {
 // A fence device is tested after its creation, and a wrong password is found without fencing a node.
 await act(visit, "/manage/fencing", "device-create", { id: "power", agent: "lab", o_ip: "strip-a", o_password: "wrong", o_pcmk_host_list: [one, two] });
 await follow("Test connection: power");
-await press("Apply");
+await confirm(page);
 await panel.getByRole("alert").getByText(/The test of fence device 'power'.*wrong password/).waitFor();
 await inspect(page, "device-test-failed");
 await act(visit, "/manage/fencing", "device-update", { o_password: "right" });

@@ -1,7 +1,7 @@
 // The graph, filters, timeline, constraint editor, configuration history and logs, on a cluster whose first node has failed, been
 // fenced and rejoined. The argument is the downtime of CLUSTER_IP as `relevo events --summary` prints it.
 
-import { act, check, start, visitor } from "./browser.mjs";
+import { act, check, confirm, start, visitor } from "./browser.mjs";
 import { inspect, judge } from "./inspect.mjs";
 
 /** @type {string} */
@@ -81,7 +81,7 @@ await act(other, "/manage/settings", "property", { name: "batch-limit", value: "
 await page.click("button[value=go]");
 await sees("The configuration was changed in the meantime");
 await page.locator(".effects").getByText("batch-limit=9").waitFor();
-await page.click("button[value=go]");
+await confirm(page);
 console.log(`command: ${await page.locator("#told .notice.ok code").textContent()}`);
 await open(constraint);
 await sees("Start CLUSTER_IP, then start SITE.");
