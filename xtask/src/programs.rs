@@ -282,7 +282,7 @@ fn run_one(name: &str, mut command: Command, limit: Duration) -> Outcome {
             match (status.success(), count.failed) {
                 (true, _) => None,
                 (false, 0) => Some(format!("ended early, {status}")),
-                (false, failed) => Some(format!("{failed} tests failed")),
+                (false, failed) => Some(format!("{failed} tests failed{}", first_panic(&text))),
             }
         }
         Err(reason) => Some(reason),
@@ -293,6 +293,24 @@ fn run_one(name: &str, mut command: Command, limit: Duration) -> Outcome {
         processes: 1,
         took,
     }
+}
+
+/// The place and the end of the first panic's message, for the summary: CI services show only the end of a long log.
+fn first_panic(output: &str) -> String {
+    const LINES_MAX: usize = 10;
+    const WIDTH_MAX: usize = 200;
+
+    let mut lines = output.lines().skip_while(|line| !line.contains(" panicked at "));
+    let Some(place) = lines.next() else { return String::new() };
+    let is_end = |line: &str| ["stack backtrace:", "note: run with"].iter().any(|end| line.starts_with(end));
+    let message: Vec<&str> = lines.take_while(|line| !is_end(line)).collect();
+
+    let mut excerpt = String::new();
+    for line in [place].iter().chain(&message[message.len().saturating_sub(LINES_MAX)..]) {
+        excerpt.push_str("\n    ");
+        excerpt.extend(line.chars().take(WIDTH_MAX));
+    }
+    excerpt + "\n"
 }
 
 /// The exit status and output. Output goes to a file, because a pipe would stay open as long as any process that a test left
@@ -408,6 +426,16 @@ mod tests {
         assert!(result.is_err_and(|reason| reason.contains("1 tests failed")));
         // A program that dies before its result is a failure too.
         assert!(run("kill -9 $$").1.is_err_and(|reason| reason.contains("ended early")));
+    }
+
+    #[test]
+    fn the_summary_has_the_end_of_a_panic() {
+        let message = "earlier\n".repeat(50) + "the cause";
+        let excerpt =
+            first_panic(&format!("ok\nthread 't' panicked at a.rs:1:\n{message}\nstack backtrace:\n 0"));
+        assert!(excerpt.starts_with("\n    thread 't' panicked at a.rs:1:\n"), "{excerpt}");
+        assert!(excerpt.ends_with("the cause\n") && excerpt.lines().count() == 12, "{excerpt}");
+        assert_eq!(first_panic("ok"), "");
     }
 
     #[test]
