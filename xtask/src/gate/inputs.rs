@@ -222,8 +222,11 @@ mod tests {
         assert_eq!(affected("crates/admin/web/src/lib.rs"), names[..3]);
         assert_eq!(affected("tests/twin/generator.py"), ["twin/notify"]);
         assert_eq!(affected("docs/how-to/nfs.md"), ["packages/trixie/vip", "vm/nfs"]);
-        assert_eq!(affected("docs/reference/benchmarks.md"), ["packages/trixie/vip"]);
+        assert!(affected("docs/reference/benchmarks.md").is_empty());
         assert!(affected("crates/relevo/tests/vip/mod.rs").is_empty());
+
+        let tour = parts.iter().find(|part| part.name == "packages/trixie/tour").unwrap();
+        assert!(checkout.filter(tour.inputs)(Path::new("README.md")));
     }
 
     /// A misspelt or outdated name would let results survive a change that affects them.

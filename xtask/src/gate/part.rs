@@ -13,6 +13,8 @@ use super::seeds::{self, Failure};
 pub enum Load {
     /// It keeps processors busy.
     Computes,
+    /// It computes at a low priority, in the time that the others leave.
+    Yields,
     /// It runs a lab, and mostly waits.
     Waits,
     /// It fills the machine by itself, or judges how the cluster behaves under a load of its own making.

@@ -18,6 +18,9 @@ const ONLY_ON: [(&str, &[&str]); 2] = [
     ("trixie", &["life", "playbook", "rolling-haproxy"]),
 ];
 
+/// The package tests that examine the packaged documents or follow the README. The others read only the how-to guides.
+const READ_ALL_DOCUMENTS: [&str; 5] = ["size", "unprivileged", "lintian", "tour", "rpm"];
+
 /// The seeds of each generator that the scheduler's oracle gets.
 const ORACLE_SEEDS: u64 = 250;
 
@@ -37,7 +40,7 @@ fn xtask(arguments: &str) -> Command {
 fn in_background(name: &str, limit_minutes: u64, inputs: Inputs, command: &Command) -> Part {
     let mut nice = Command::new("nice");
     nice.args(["-n", BACKGROUND_NICENESS]).arg(command.get_program()).args(command.get_args());
-    Part::new(name, limit_minutes, Load::Computes, inputs, nice)
+    Part::new(name, limit_minutes, Load::Yields, inputs, nice)
 }
 
 fn seed_option(seed: u64) -> Vec<String> {
@@ -57,7 +60,15 @@ fn scenarios(directory: &str, suffix: &str) -> Result<Vec<String>, String> {
 }
 
 fn of_packages(repository: &Path) -> Result<Vec<Part>, String> {
-    const INPUTS: Inputs = Inputs::program_and(&[
+    const OF_BEHAVIOUR: Inputs = Inputs::program_and(&[
+        "contrib",
+        "docs/how-to",
+        "packaging",
+        "tests/live",
+        "tests/packages",
+        "tests/released",
+    ]);
+    const OF_CONTENTS: Inputs = Inputs::program_and(&[
         "CHANGELOG.md",
         "README.md",
         "contrib",
@@ -77,8 +88,10 @@ fn of_packages(repository: &Path) -> Result<Vec<Part>, String> {
         for name in checks.split_whitespace().filter(|name| !runs_elsewhere(name)) {
             let mut check = Command::new("tests/packages/check");
             check.env("SUITE", suite).arg(name).arg(repository).arg(target());
+
+            let inputs = if READ_ALL_DOCUMENTS.contains(&name) { OF_CONTENTS } else { OF_BEHAVIOUR };
             let name = format!("packages/{suite}/{name}");
-            parts.push(Part::new(&name, 45, Load::Waits, INPUTS, check).with_group_lock());
+            parts.push(Part::new(&name, 45, Load::Waits, inputs, check).with_group_lock());
         }
     }
     Ok(parts)

@@ -9,24 +9,24 @@ use super::part::{Load, Part};
 #[derive(Clone, Copy)]
 pub struct Capacity {
     pub parts: usize,
-    /// How many of them may keep processors busy.
+    /// How many of them may keep processors busy. As many again may do so at a low priority.
     pub computing: usize,
 }
 
 impl Capacity {
     /// Labs mostly wait, and they miss their timeouts unless half of the processors are left for them.
     pub fn of(processors: usize) -> Capacity {
-        Capacity { parts: 2 * processors, computing: processors.div_ceil(2) }
+        Capacity { parts: 3 * processors, computing: processors.div_ceil(2) }
     }
 
     fn admits(self, part: &Part, running: &[&Part]) -> bool {
         let conflicts =
             |other: &&Part| other.lock == part.lock || [other.load, part.load].contains(&Load::Alone);
-        let computing = running.iter().filter(|other| other.load == Load::Computes).count();
+        let alike = running.iter().filter(|other| other.load == part.load).count();
 
         running.len() < self.parts
             && !running.iter().any(conflicts)
-            && (part.load != Load::Computes || computing < self.computing)
+            && (part.load == Load::Waits || alike < self.computing)
     }
 }
 
@@ -84,6 +84,10 @@ mod tests {
         assert!(!capacity.admits(&same_lock, &[&lab]));
         assert!(!capacity.admits(&other_busy, &[&busy]));
         assert!(!capacity.admits(&part("f", Load::Waits), &[&lab, &other_lab, &busy]));
+
+        let [quiet, other_quiet] = ["g", "h"].map(|name| part(name, Load::Yields));
+        assert!(capacity.admits(&quiet, &[&lab, &busy]));
+        assert!(!capacity.admits(&other_quiet, &[&quiet]));
 
         assert!(capacity.admits(&alone, &[]));
         assert!(!capacity.admits(&alone, &[&lab]));
