@@ -202,6 +202,11 @@ impl Replica {
         self.transfers.is_in_step()
     }
 
+    /// Whether this node has the same copy as `node`.
+    pub fn is_in_step_with(&self, node: NodeId) -> bool {
+        [self.id, node].iter().all(|id| self.transfers.equal().contains(id))
+    }
+
     /// Nodes with a CIB manager in the group.
     pub fn members(&self) -> &BTreeSet<NodeId> {
         self.disks.members()

@@ -320,6 +320,11 @@ impl Resources {
         devices
     }
 
+    /// Whether [`Resources::join`] needs the cluster's status section, which a restarted daemon lacks.
+    pub fn needs_status_to_join(&self, shared: &Shared) -> bool {
+        self.restart.has_possible_arrivals(shared)
+    }
+
     /// What this node reports to the DC when it joins.
     pub fn join(&mut self, shared: &Shared, effects: &mut Effects, has_corosync: bool) -> LocalState {
         self.restart.forget_possible_arrivals(shared, &mut self.hosts);

@@ -114,6 +114,11 @@ impl Restart {
         kept
     }
 
+    /// Whether [`Restart::forget_possible_arrivals`] has anything to decide, for which it reads the other nodes' histories.
+    pub fn has_possible_arrivals(&self, shared: &Shared) -> bool {
+        !self.stopped.is_empty() && !self.stopped.is_disjoint(&migratable_resources(shared))
+    }
+
     /// Call before the history is sent to the DC. A live migration arrives without any operation on this node, so it must
     /// be probed for if its source is gone. While the source is there, a probe would turn the migration into a restart.
     pub fn forget_possible_arrivals(&mut self, shared: &Shared, hosts: &mut Hosts) {

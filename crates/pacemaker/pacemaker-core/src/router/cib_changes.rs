@@ -46,6 +46,7 @@ impl Pacemaker {
             core.cib_manager.clock_question.note_reply(&core.shared, effects, from, root)
         });
         self.call(|core, effects| core.resources.handle_cib_message(&core.shared, effects, &message));
+        self.resume_join();
     }
 
     fn cib_changed(&mut self, message: &Document, change: Change) {

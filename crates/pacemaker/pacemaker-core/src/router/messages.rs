@@ -11,6 +11,14 @@ use crate::common::{Effects, acl, env};
 use crate::interface::{Group, Level, Request, Service};
 use crate::{cib_manager, controller_service, lifecycle};
 
+/// The DC's acknowledgement of this node's join, while it waits for the DC's copy of the CIB.
+#[derive(Debug)]
+pub(super) struct EarlyAnswer {
+    dc: NodeId,
+    name: String,
+    message: Document,
+}
+
 impl Pacemaker {
     pub(super) fn handle_message(&mut self, group: Group, node: NodeId, from: &str, message: Document) {
         self.shared.controller.handle_name(&env!(self.shared), node, from);
@@ -153,7 +161,13 @@ impl Pacemaker {
             ("lrm_refresh", _) => {}
             // A client must not pose as the DC, which sends its account this way.
             ("noop", _) if root.attr("crm_sys_from") != Some("crmd") => {}
+            ("join_ack_nack", _) if self.is_ahead_of_copy(node, root) => {
+                self.early_answer = Some(EarlyAnswer { dc: node, name: from.into(), message });
+            }
             _ => {
+                if task == "join_offer" {
+                    self.early_answer = None;
+                }
                 let local = if task == "join_ack_nack" {
                     self.call(|core, effects| core.lifecycle.join_as_asked(&core.shared, effects));
                     let has_corosync = self.has_corosync();
@@ -165,6 +179,24 @@ impl Pacemaker {
             }
         }
         self.perform_all(effects);
+    }
+
+    /// The DC acknowledges a join as soon as it has asked for its copy of the CIB to be sent, so the copy usually comes later.
+    /// Upstream's DC sends the copy first.
+    fn is_ahead_of_copy(&self, dc: NodeId, answer: Element<'_>) -> bool {
+        answer.attr("join_ack_nack") == Some("true")
+            && dc != self.shared.identity.id
+            && !self.shared.controller.is_led_by_foreign()
+            && !self.shared.cib.is_in_step_with(dc)
+            && self.resources.needs_status_to_join(&self.shared)
+    }
+
+    /// Call after a message of the CIB's group.
+    pub(super) fn resume_join(&mut self) {
+        let has_copy = |answer: &mut EarlyAnswer| self.shared.cib.is_in_step_with(answer.dc);
+        if let Some(EarlyAnswer { dc, name, message }) = self.early_answer.take_if(has_copy) {
+            self.controller_message(dc, &name, message);
+        }
     }
 
     /// An action of the DC.

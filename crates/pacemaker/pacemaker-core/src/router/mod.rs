@@ -47,6 +47,7 @@ pub struct Pacemaker {
     followed: Option<cib::Epochs>,
     /// An input has arrived since the last CIB housekeeping.
     needs_cib_maintenance: bool,
+    early_answer: Option<messages::EarlyAnswer>,
 }
 
 impl Pacemaker {
@@ -358,6 +359,7 @@ impl Pacemaker {
             outbox: Outbox::new(&shared.identity, now),
             followed: None,
             needs_cib_maintenance: false,
+            early_answer: None,
             shared,
         }
     }
