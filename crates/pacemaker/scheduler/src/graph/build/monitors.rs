@@ -287,17 +287,22 @@ fn changed_posts(draft: &Draft<'_>, primitive: ResourceIdx) -> Vec<Post> {
     roles.into_iter().map(|(node, role)| Post { node, role, is_interrupted: true }).collect()
 }
 
-/// The node of a healthy instance whose demotion is obstructed. An earlier transition may have cancelled its monitor already.
+/// The node of a healthy instance that keeps its role, because its demotion or promotion is obstructed. An earlier transition may
+/// have cancelled its monitor already.
 fn held_post(draft: &Draft<'_>, primitive: ResourceIdx) -> Option<Post> {
     let Draft { state, plan, .. } = *draft;
     let own = state.resource_state(primitive);
     let [node] = own.active_on[..] else { return None };
-    let is_held = plan.is_held_up(Phase::Demote.of(primitive));
-    (is_held && !own.failed && *plan.access(node) == plan::Access::Direct).then(|| Post {
-        node,
-        role: Role::Promoted,
-        is_interrupted: reconnects(draft, node),
-    })
+    let role = if plan.is_held_up(Phase::Demote.of(primitive)) {
+        Role::Promoted
+    } else if plan.is_held_up(Phase::Promote.of(primitive)) && !plan.performs(Phase::Stop.of(primitive)) {
+        Role::Unpromoted
+    } else {
+        return None;
+    };
+
+    let is_watchable = !own.failed && *plan.access(node) == plan::Access::Direct;
+    is_watchable.then(|| Post { node, role, is_interrupted: reconnects(draft, node) })
 }
 
 /// The primitive's own node, unless it is held up on the way to its role.

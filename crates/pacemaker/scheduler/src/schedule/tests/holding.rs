@@ -106,6 +106,16 @@ fn a_primary_that_cannot_be_demoted_is_monitored() {
     assert_eq!(calls(&schedule), ["monitor db n1"]);
 }
 
+/// A switchover cancels this monitor before the stop of the dependent fails. Pacemaker goes on to promote the instance.
+#[test]
+fn an_instance_that_cannot_be_promoted_is_monitored() {
+    let schedule = edited(&with_blocked("web", "").ban("db-clone", "n1"), |cib| {
+        let operations = cib.append_with(element(cib, "primitive", "db"), "operations", &[]);
+        cib.append_with(operations, "op", &[("id", "op"), ("name", "monitor"), ("interval", "11")]);
+    });
+    assert_eq!(calls(&schedule), ["monitor db n2"]);
+}
+
 /// As with Pacemaker, whose transition stalls before the stop.
 #[test]
 fn with_fencing_an_unmanaged_instance_keeps_its_partner_running_without_quorum() {
