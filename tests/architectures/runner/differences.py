@@ -1,6 +1,7 @@
 """The documented differences that permit another final placement than that of the reference.
 
-Each predicate explains the whole difference of a case, or nothing. None is asked about a harmful or unsafe case.
+Each predicate explains the whole difference of a case, or nothing. None is asked about an unsafe case. Only those in
+COSTLY_DIFFERENCES are asked about a harmful one, and they have to name each of its costs.
 Where it can, a predicate has the reference confirm its explanation on a changed input.
 """
 
@@ -138,25 +139,44 @@ def is_timing(case: Comparison) -> bool:
     return all(changes(plan) == changes(plan_of_reference(cib)) - repeated for cib, plan in case.ours.plans.items())
 
 
-def is_ban_of_immobile_dependent(case: Comparison) -> bool:
-    """The reference moves a primary for the bans or failures of a dependent that is unmanaged or stays stopped."""
-    cluster = case.ours.cluster.copy()
-    architecture = cluster.architecture
-    running = {resource for resource, _, _ in services(cluster)}
+def dependents(cluster: Cluster) -> set[str]:
     named = {qualified(statement.words[0])[0] for statement in colocations(cluster)}
-    dependents = named & architecture.resources.keys()
-    stopped = {name for top in dependents for name in architecture.primitives(top) if name not in running}
-    immobile = {top for top in dependents if cluster.is_unmanaged(top) or stopped >= set(architecture.primitives(top))}
+    return named & cluster.architecture.resources.keys()
 
-    locations = [one for one in architecture.constraints if one.keyword == "locate" and one.words[0] in immobile]
+
+def stopped_dependents(cluster: Cluster) -> set[str]:
+    """The primitives that run nowhere, among the dependents of colocations."""
+    running = {resource for resource, _, _ in services(cluster)}
+    return {name for top in dependents(cluster) for name in cluster.architecture.primitives(top)} - running
+
+
+def without_bans(original: Cluster, tops: set[str], stopped: set[str]) -> Cluster:
+    """A copy that lacks the bans and failures of some resources, and the failures of some stopped primitives."""
+    cluster = original.copy()
+    architecture = cluster.architecture
+
+    locations = [one for one in architecture.constraints if one.keyword == "locate" and one.words[0] in tops]
     cluster.architecture = architecture.without([one for one in locations if one.words[1] == "-INFINITY"])
-    cluster.constraints = [line for line in cluster.constraints if line.split()[1] not in immobile]
+    cluster.constraints = [line for line in cluster.constraints if line.split()[1] not in tops]
     for place in cluster.failed_places():
         if place.resource in stopped:
             cluster.erase_history(place)
-        elif architecture.top(place.resource).name in immobile:
+        elif architecture.top(place.resource).name in tops:
             cluster.clear_failures(place)
-    if cluster.xml() == case.ours.cluster.xml():
+    return cluster
+
+
+def is_ban_of_immobile_dependent(case: Comparison) -> bool:
+    """The reference moves a primary for the bans or failures of a dependent that is unmanaged or stays stopped."""
+    ours = case.ours.cluster
+    architecture = ours.architecture
+    stopped = stopped_dependents(ours)
+    immobile = {
+        top for top in dependents(ours) if ours.is_unmanaged(top) or stopped >= set(architecture.primitives(top))
+    }
+
+    cluster = without_bans(ours, immobile, stopped)
+    if cluster.xml() == ours.xml():
         return False
 
     cluster.overrides |= {(name, "target-role"): "Stopped" for name in stopped}
@@ -190,6 +210,61 @@ def is_choice_by_load(case: Comparison) -> bool:
     return case.only_nodes_differ() and case.reference_rests_in(cluster)
 
 
+def costs_of_held_promotion(case: Comparison) -> set[str]:
+    """We leave an instance promoted below a dependent whose stop has failed. The reference breaks their ordering.
+
+    The promotion then counts as missing if the administrator has excluded its node.
+    """
+    ours = case.ours.cluster
+    blocked = {
+        place.resource for place in ours.failed_places() if ours.histories[place]["last_failure_0"].task == "stop"
+    }
+    broken = case.reference.cluster.violations - ours.violations
+    held = {
+        resource
+        for resource, role, _ in case.only_ours
+        if role == "Promoted" and any(f"demote {resource} precedes stop {name}" in broken for name in blocked)
+    }
+
+    differing = {resource for resource, _, _ in case.only_ours + case.only_reference}
+    if differing <= held and set(case.only_ours) <= set(services(case.start)):
+        return {f"{resource} is not promoted" for resource in held}
+    return set()
+
+
+def costs_of_completed_failover(case: Comparison) -> set[str]:
+    """The reference gives up a failover for the bans or failures of a dependent that stays stopped under both.
+
+    We must run more than the reference, which must confirm each of our plans once those dependents are disabled.
+    Only the stops and demotions that the reference has itself planned in this case are explained.
+    """
+    ours = case.ours.cluster
+    own = Counter((resource, role) for resource, role, _ in offers(ours))
+    theirs = Counter((resource, role) for resource, role, _ in offers(case.reference.cluster))
+    stopped = stopped_dependents(ours)
+    stranded = {top for top in dependents(ours) if stopped >= set(ours.architecture.primitives(top))}
+    if not (stopped and theirs < own):
+        return set()
+
+    def is_confirmed(cib: str, plan: Graph) -> bool:
+        if changes(plan) == changes(case.reference_scheduler.plan(cib)):
+            return True
+
+        cluster = without_bans(case.ours.states[cib], stranded, stopped)
+        cluster.overrides |= {(name, "target-role"): "Stopped" for name in stopped}
+        different = changes(plan) ^ changes(case.reference_scheduler.plan(cluster.xml()))
+        return different <= {f"stop {name}@{node}" for name in stopped for node in cluster.nodes}
+
+    if not all(is_confirmed(cib, plan) for cib, plan in case.ours.plans.items()):
+        return set()
+    return {
+        f"{action.task} {action.place.resource}"
+        for plan in case.reference.plans.values()
+        for action in plan.values()
+        if is_change(action) and action.task in ("stop", "demote")
+    }
+
+
 # The README leads from each name to the row in the manual that documents the difference.
 DIFFERENCES: dict[str, Callable[[Comparison], bool]] = {
     "forfeit": is_forfeit,
@@ -203,7 +278,21 @@ DIFFERENCES: dict[str, Callable[[Comparison], bool]] = {
     "dependent of the unpromoted role": is_dependent_of_unpromoted_role,
     "load": is_choice_by_load,
 }
+# Each returns the costs that it explains, or none if it does not apply.
+COSTLY_DIFFERENCES: dict[str, Callable[[Comparison], set[str]]] = {
+    "held promotion": costs_of_held_promotion,
+    "completed failover": costs_of_completed_failover,
+}
 
 
 def documented_difference(case: Comparison) -> str | None:
     return next((name for name, applies in DIFFERENCES.items() if applies(case)), None)
+
+
+def costly_difference(case: Comparison, costs: set[str]) -> str | None:
+    """The difference that explains the placement and all these costs."""
+    for name, explain in COSTLY_DIFFERENCES.items():
+        explained = explain(case)
+        if explained and costs <= explained:
+            return name
+    return None

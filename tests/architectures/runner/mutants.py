@@ -59,6 +59,10 @@ def compared(ours: Scheduler, reference: Scheduler, name: str, event: str) -> Ta
     return explorer.tally
 
 
+def ban(resource: str, node: str) -> str:
+    return f'<rsc_location id="further-ban" rsc="{resource}" score="-INFINITY" node="{node}"/>'
+
+
 class MutantTest(unittest.TestCase):
     intact: ClassVar[Scheduler]
 
@@ -119,6 +123,62 @@ class MutantTest(unittest.TestCase):
     def test_failed_stop_in_irregular_cases(self) -> None:
         cases = [("volume-one-way", "standby n1 + stop fails vg n1")]
         self.assert_fails(r'transition-magic="0:1;(.*)rc-code="1"', cases, r'transition-magic="0:0;\1rc-code="0"')
+
+
+class CostlyDifferenceTest(unittest.TestCase):
+    """The predicates that explain a cost must not hide a needless demotion or an ignored ban."""
+
+    def verdict(self, ours: Scheduler, reference: Scheduler, name: str, event: str) -> Verdict:
+        tally = compared(ours, reference, name, event)
+        (verdict,) = (tally.ordinary + tally.irregular).elements()
+        return verdict
+
+    def test_a_promotion_is_held_only_by_a_failed_stop(self) -> None:
+        intact = MutantTest.intact
+        # Like Pacemaker, this reference demotes an instance below a blocked dependent.
+        reference = Mutant(intact, r"<rsc_order .*(?=[\s\S]*fail-count-vip)", "")
+        for exclusion, pattern in [
+            ("standby n1", '<nvpair [^>]*name="standby".*'),
+            ("ban ovndb-clone n1", '<rsc_location [^>]*score="-INFINITY" node=.*'),
+        ]:
+            with self.subTest(exclusion):
+                case = ("ovn-databases", f"{exclusion} + stop fails vip n1")
+                self.assertEqual(self.verdict(intact, reference, *case), Verdict.DOCUMENTED)
+                self.assertEqual(self.verdict(Mutant(intact, pattern, ""), reference, *case), Verdict.HARMFUL)
+
+    def test_a_failover_is_completed_only_as_the_reference_confirms(self) -> None:
+        intact = MutantTest.intact
+        after_failure = r"<constraints>(?=[\s\S]*fail-count-backup)"
+        case = ("services-on-one-mount", "ban fs n1 + start fails backup n2")
+        # Like Pacemaker, this reference leaves everything down after the failure.
+        reference = Mutant(intact, after_failure, f"<constraints>{ban('fs', 'n2')}")
+        self.assertEqual(self.verdict(intact, reference, *case), Verdict.DOCUMENTED)
+
+        # This scheduler also runs more than the reference, but stops an instance that the failover does not need.
+        during_failover = rf'{after_failure}(?![\s\S]*"fs_stop_0")'
+        wasteful = Mutant(intact, during_failover, f"<constraints>{ban('drbd-clone', 'n1')}")
+        self.assertEqual(self.verdict(wasteful, reference, *case), Verdict.HARMFUL)
+
+    def test_no_gain_makes_up_for_a_needless_demotion(self) -> None:
+        intact = MutantTest.intact
+        # The primaries of a dependent meet, so DRBD follows the address.
+        colocation = '<rsc_colocation id="meeting" rsc="fs" with-rsc="vip" score="INFINITY"/>'
+        following = '<rsc_colocation id="to" rsc="drbd-clone" rsc-role="Promoted" with-rsc="vip" score="INFINITY"/>'
+        meeting = Mutant(intact, "<constraints>", f"<constraints>{colocation}{following}")
+        # A side job takes the whole stack along, also while another dependent stays stopped.
+        for_job = Mutant(intact, '<nvpair [^>]*name="critical".*', "")
+        job_fails = "kill backup n1 + start fails backup n1"
+        # A restart of booth demotes DRBD.
+        for_booth = Mutant(intact, 'then-action="promote"', 'then-action="start"')
+
+        for mutant, name, event in [
+            (meeting, "drbd-web", "ban vip n1"),
+            (for_job, "services-on-one-mount", job_fails),
+            (for_job, "services-on-one-mount", f"ban apache n1 + ban apache n2 + {job_fails}"),
+            (for_booth, "booth-drbd", "change site"),
+        ]:
+            with self.subTest(architecture=name, event=event):
+                self.assertEqual(self.verdict(mutant, intact, name, event), Verdict.HARMFUL)
 
 
 class LimitTest(unittest.TestCase):

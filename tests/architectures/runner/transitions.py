@@ -94,6 +94,8 @@ class Run:
     # These lacked a primary from the beginning, so their first stop costs nothing.
     broken: set[Service]
     plans: dict[str, Graph] = field(default_factory=dict)
+    # The state from which each plan was made.
+    states: dict[str, Cluster] = field(default_factory=dict)
     trace: list[str] = field(default_factory=list)
     changes: list[Action] = field(default_factory=list)
     steps: int = 0
@@ -172,6 +174,7 @@ def settle(scheduler: Scheduler, start: Cluster, steps_max: float | None = None)
         steps = run.steps
         is_repeated = cib in run.plans
         graph = run.plans[cib] = scheduler.plan(cib)
+        run.states[cib] = run.cluster.copy()
         if all(action.is_pseudo for action in graph.values()) and not run.cluster.in_flight:
             run.stalled = []
             return run

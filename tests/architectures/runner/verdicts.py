@@ -7,7 +7,7 @@ from functools import cache
 from typing import NamedTuple
 
 from .cluster import Cluster
-from .differences import Comparison, documented_difference
+from .differences import Comparison, costly_difference, documented_difference
 from .services import broken_colocations, describe, family, services, wanted_offers
 from .transitions import Graph, Run, is_change
 
@@ -150,6 +150,8 @@ def compare(case: Comparison) -> tuple[Verdict, str]:
 
     if further.violations:
         return Verdict.UNSAFE, details
+    if further.is_harmful() and (difference := costly_difference(case, set().union(*further))):
+        return Verdict.DOCUMENTED, f"{details} ({difference})"
     if further.is_harmful():
         return Verdict.HARMFUL, details
     if not case.only_ours and not case.only_reference:
