@@ -159,6 +159,12 @@ class CostlyDifferenceTest(unittest.TestCase):
         wasteful = Mutant(intact, during_failover, f"<constraints>{ban('drbd-clone', 'n1')}")
         self.assertEqual(self.verdict(wasteful, reference, *case), Verdict.HARMFUL)
 
+        # The reference has planned a stop of this service, but not the second one that a changed parameter causes.
+        after_failover = r'<primitive id="apache"[^>]*>(?=[\s\S]*"apache_start_0".*on_node="n2")'
+        parameter = '<instance_attributes id="new"><nvpair id="new-0" name="revision" value="2"/></instance_attributes>'
+        restless = Mutant(intact, after_failover, rf"\g<0>{parameter}")
+        self.assertEqual(self.verdict(restless, reference, *case), Verdict.HARMFUL)
+
     def test_no_gain_makes_up_for_a_needless_demotion(self) -> None:
         intact = MutantTest.intact
         # The primaries of a dependent meet, so DRBD follows the address.
