@@ -1,5 +1,7 @@
 //! Finds the steps that cannot happen in this transition.
 
+use std::collections::BTreeSet;
+
 use super::implications::Implications;
 use super::migrations::Migrations;
 use super::needs::{Need, Scope};
@@ -69,6 +71,7 @@ pub(super) fn solve(
     migrations: &Migrations,
 ) -> Solution<Obstacle> {
     let pinned = pinned(state, outline, needs);
+    let in_use = prerequisites_in_use(state, needs);
     Solution::of(state, |rules| {
         for (index, resource) in state.config.resources.enumerate() {
             let mut previous = None;
@@ -130,7 +133,7 @@ pub(super) fn solve(
                 rules.all(&[start], need.dependent, Obstacle::Awaits(start));
             }
             if need.bond == Bond::Lasting {
-                add_reverse(state, outline, causes, rules, need);
+                add_reverse(state, outline, causes, &in_use, rules, need);
             }
         }
     })
@@ -241,12 +244,30 @@ fn add_node(state: &ClusterState, outline: &Outline, rules: &mut Rules, step: St
     }
 }
 
+/// The primitives in a partition without quorum that serve an unmanaged or blocked dependent on their own node.
+fn prerequisites_in_use(state: &ClusterState, needs: &[Need<'_>]) -> BTreeSet<ResourceIdx> {
+    let mut in_use = BTreeSet::new();
+    if state.config.options.has_quorum {
+        return in_use;
+    }
+
+    for need in needs.iter().filter(|need| is_stuck(state, need.dependent.inverse())) {
+        let Some(provider) = need.trigger else { continue };
+        let nodes = &state.resource_state(need.dependent.resource).active_on;
+        let is_beside =
+            |part: &ResourceIdx| state.activity(*part).any(|presence| nodes.contains(&presence.node));
+        in_use.extend(state.config.primitives(provider).filter(is_beside));
+    }
+    in_use
+}
+
 /// A prerequisite keeps its role while a dependent cannot give up its own. An administrator who makes a dependent unmanaged takes
 /// over that responsibility, except within a group and between interleaved instances.
 fn add_reverse(
     state: &ClusterState,
     outline: &Outline,
     causes: &Solution<Cause>,
+    in_use: &BTreeSet<ResourceIdx>,
     rules: &mut Rules,
     need: &Need<'_>,
 ) {
@@ -291,7 +312,9 @@ fn add_reverse(
             let lacks_quorum =
                 state.quorum_restriction(step.resource).is_some_and(|policy| policy != QuorumPolicy::Freeze);
             let is_instance = state.resource(step.resource).instance.is_some();
-            let is_dispensable = !is_beside && (lacks_quorum || is_cut_off || (holds_back && is_instance));
+            // Pacemaker waits for a dependent in the other partition. Going ahead must not harm one that stays on this node.
+            let goes_ahead = lacks_quorum && !in_use.contains(&step.resource);
+            let is_dispensable = !is_beside && (goes_ahead || is_cut_off || (holds_back && is_instance));
 
             // A blocked dependent gives way to a failure or a loss of quorum, unless both are plain primitives.
             let whole = state.config.group_of(step.resource).unwrap_or(step.resource);

@@ -131,6 +131,23 @@ fn with_fencing_an_unmanaged_instance_keeps_its_partner_running_without_quorum()
     }
 }
 
+/// Pacemaker waits for the stop of `other` in each case, so it leaves `fs` running below the unmanaged `vm` too.
+#[test]
+fn a_dependent_in_the_other_partition_holds_a_prerequisite_that_an_unmanaged_one_uses() {
+    let empty = || Example { options: FENCING, has_lost_n2: true, ..Example::default() };
+    for (meta, stops) in [("is-managed=false", false), ("maintenance=true", false), ("", true)] {
+        for (first, example) in [
+            ("fs", empty().primitive("fs", "")),
+            ("storage", empty().primitive("fs", "").grouped("storage")),
+            ("fs-clone", empty().cloned("fs", "interleave=true").started("fs", 2, 0)),
+        ] {
+            let example = example.started("fs", 1, 0).running("vm", meta).order(first, "vm");
+            let example = example.primitive("other", "").started("other", 2, 0).order(first, "other");
+            assert_eq!(has(&without_quorum(&example), "fs_stop_0 n1"), stops, "{first} {meta}");
+        }
+    }
+}
+
 /// The group of `fs` and `app` follows the promotion of `db` on `n1`. One member is unmanaged.
 fn with_unmanaged(member: &str, options: &'static str) -> Example {
     let mut example = Example { options, ..Example::default() };
