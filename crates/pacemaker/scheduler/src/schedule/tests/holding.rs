@@ -106,6 +106,16 @@ fn a_primary_that_cannot_be_demoted_is_monitored() {
     assert_eq!(calls(&schedule), ["monitor db n1"]);
 }
 
+/// A switchover cancels this monitor before the stop of the dependent fails. Pacemaker goes on to promote the instance.
+#[test]
+fn an_instance_that_cannot_be_promoted_is_monitored() {
+    let schedule = edited(&with_blocked("web", "").ban("db-clone", "n1"), |cib| {
+        let operations = cib.append_with(element(cib, "primitive", "db"), "operations", &[]);
+        cib.append_with(operations, "op", &[("id", "op"), ("name", "monitor"), ("interval", "11")]);
+    });
+    assert_eq!(calls(&schedule), ["monitor db n2"]);
+}
+
 /// As with Pacemaker, whose transition stalls before the stop.
 #[test]
 fn with_fencing_an_unmanaged_instance_keeps_its_partner_running_without_quorum() {
@@ -118,6 +128,23 @@ fn with_fencing_an_unmanaged_instance_keeps_its_partner_running_without_quorum()
             .started("dlm", 2, 0)
             .started("fs", 1, 0);
         assert_eq!(calls(&without_quorum(&example)), ["stop dlm n2"], "{meta}");
+    }
+}
+
+/// Pacemaker waits for the stop of `other` in each case, so it leaves `fs` running below the unmanaged `vm` too.
+#[test]
+fn a_dependent_in_the_other_partition_holds_a_prerequisite_that_an_unmanaged_one_uses() {
+    let empty = || Example { options: FENCING, has_lost_n2: true, ..Example::default() };
+    for (meta, stops) in [("is-managed=false", false), ("maintenance=true", false), ("", true)] {
+        for (first, example) in [
+            ("fs", empty().primitive("fs", "")),
+            ("storage", empty().primitive("fs", "").grouped("storage")),
+            ("fs-clone", empty().cloned("fs", "interleave=true").started("fs", 2, 0)),
+        ] {
+            let example = example.started("fs", 1, 0).running("vm", meta).order(first, "vm");
+            let example = example.primitive("other", "").started("other", 2, 0).order(first, "other");
+            assert_eq!(has(&without_quorum(&example), "fs_stop_0 n1"), stops, "{first} {meta}");
+        }
     }
 }
 
