@@ -135,6 +135,8 @@ pub struct Replica {
     is_resync_pending: bool,
     /// The configuration has passed validation. Changes keep it valid, but a file or a copy from another node may not be.
     is_validated: bool,
+    /// See [`Replica::lacks_status`].
+    lacks_status: bool,
 }
 
 impl Deref for Replica {
@@ -165,6 +167,7 @@ impl Replica {
             copies_asked: 0,
             is_resync_pending: false,
             is_validated: false,
+            lacks_status: true,
         }
     }
 
@@ -202,6 +205,11 @@ impl Replica {
         self.transfers.is_in_step()
     }
 
+    /// Whether this copy has come from the disk, which has no status section, and another member may have a complete one.
+    pub fn lacks_status(&self) -> bool {
+        self.lacks_status && !self.transfers.equal().contains(&self.id)
+    }
+
     /// Whether this node has the same copy as `node`.
     pub fn is_in_step_with(&self, node: NodeId) -> bool {
         [self.id, node].iter().all(|id| self.transfers.equal().contains(id))
@@ -224,6 +232,7 @@ impl Replica {
 
     /// Handles a membership change of the group, at this point in the message order.
     pub fn handle_members(&mut self, nodes: &[NodeId]) {
+        self.lacks_status = self.lacks_status();
         self.is_resync_pending = false;
         self.is_branch_point = true;
         self.disks.handle_members(nodes);
@@ -237,9 +246,10 @@ impl Replica {
         for part in saved.root_element().children() {
             self.cib.import(status, saved, part.id());
         }
-        // The copy of a node that starts now has no status, and must not win. The first few writes of a new DC may change
-        // only that copy, so a lead of one update is not enough.
+        // The copy of a node that starts now has no status, and must not win. Releases up to 0.4.0 count the first writes
+        // of a new DC, which may change only that copy, so a lead of one update is not enough.
         self.cib.set_attr(root, "num_updates", "10");
+        self.lacks_status = false;
     }
 
     /// Handles a group message.
@@ -326,6 +336,9 @@ impl Replica {
 
     /// Adopts a node's copy and replays the changes delivered since it was taken.
     fn take_copy(&mut self, from: NodeId, message: &Document, moment: &Moment<'_>) -> Vec<Event> {
+        // A copy for other nodes takes this one out of step again.
+        self.lacks_status = self.lacks_status();
+
         let root = message.root_element();
         let transfer = self.transfers.finish(from, &message::copy_request(root));
         let Some(copy) = calldata(root).filter(|copy| copy.name() == "cib") else { return Vec::new() };

@@ -67,6 +67,8 @@ pub struct Env<'a> {
     pub zone: Zone,
     pub age: Age,
     pub cib: &'a Document,
+    /// The CIB has come from the disk, and has not yet been compared with another node's.
+    pub lacks_status: bool,
 }
 
 impl Env<'_> {
@@ -93,7 +95,7 @@ impl Env<'_> {
 #[cfg(test)]
 impl<'a> Env<'a> {
     pub(crate) fn at_rest(cib: &'a Document, wall_s: i64) -> Self {
-        Env { now_ms: 0, wall_s, zone: Zone::default(), age: Age::default(), cib }
+        Env { now_ms: 0, wall_s, zone: Zone::default(), age: Age::default(), cib, lacks_status: false }
     }
 }
 

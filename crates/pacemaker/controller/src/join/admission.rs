@@ -6,6 +6,7 @@ use pacemaker_wire::own::cib::{Ancestors, LINEAGE};
 use pacemaker_wire::own::controller::{CLUSTER_FEATURE_SET, HAS_STATE, STALLED, UNFINISHED, UNFINISHED_MS};
 use xml::{Document, Element};
 
+use super::copies::generation;
 use super::feature_set::{feature_set_of, newer};
 use crate::TransitionKey;
 use crate::context::{Context, Env};
@@ -101,19 +102,12 @@ impl Admission {
             cx.out.write_root(&[("crm_feature_set", theirs)]);
         }
 
-        let version: Vec<(&str, &str)> = env.cib.attrs(env.cib.root()).collect();
         let mut attributes = self.reply_attributes(offer);
         attributes.push(HAS_STATE.attribute(&self.has_state));
         attributes.extend(evidence::describe(cx));
         attributes.extend(cx.tenures.describe(env));
         let route = Route { task: "join_request", to: "dc", from: "crmd", host: Some(dc) };
-        cx.out.send(
-            env,
-            "join_query_callback",
-            route,
-            Some(&element("generation_tuple", &version)),
-            &attributes,
-        );
+        cx.out.send(env, "join_query_callback", route, Some(&generation(env)), &attributes);
     }
 
     /// Answers an acknowledgement with our resource history.

@@ -4,29 +4,60 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 use cib::Version;
+use xml::{Document, Element};
 
 use crate::Output;
 use crate::context::{Context, Env};
 use crate::membership::Join;
+use crate::output::element;
 use crate::timers::Timer;
 
 /// How long the DC waits for a better copy that another node holds, in ms.
 const SYNC_TIMEOUT_MS: u64 = 5_000;
 
+/// The rank of a node's copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Claim {
+    version: Version,
+    /// Right after a change of the configuration, only this tells a cluster's copy from one that has come from a disk.
+    has_had_dc: bool,
+}
+
+impl Claim {
+    pub fn read(generation: Element<'_>) -> Claim {
+        Claim { version: Version::of(generation), has_had_dc: generation.attr("dc-uuid").is_some() }
+    }
+
+    fn own(env: &Env<'_>) -> Claim {
+        Claim::read(generation(env).root_element())
+    }
+}
+
+/// The attributes of this node's CIB, as a join request states them.
+///
+/// A copy without a status section is changed by writes that leave the cluster's copy as it is, such as those of unchanged
+/// node attributes. If they counted, it could win, and the cluster would lose its tickets and the states of absent nodes.
+pub(super) fn generation(env: &Env<'_>) -> Document {
+    let attributes: Vec<(&str, &str)> = env.cib.attrs(env.cib.root()).collect();
+    let mut generation = element("generation_tuple", &attributes);
+    if env.lacks_status {
+        let root = generation.root();
+        generation.set_attr(root, "num_updates", "0");
+        generation.remove_attr(root, "dc-uuid");
+    }
+    generation
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Copies {
     /// Nodes that are joining and whose copies have not been compared with ours yet.
-    claims: BTreeMap<NodeId, Version>,
+    claims: BTreeMap<NodeId, Claim>,
     /// The node that was asked for its copy, because it claims the best.
     awaited: Option<NodeId>,
 }
 
-fn own_version(env: &Env<'_>) -> Version {
-    Version::of(env.cib.root_element())
-}
-
 impl Copies {
-    pub fn note(&mut self, id: NodeId, claim: Version) {
+    pub fn note(&mut self, id: NodeId, claim: Claim) {
         self.claims.insert(id, claim);
     }
 
@@ -60,7 +91,7 @@ impl Copies {
         while let Some((node, claim)) = self.better_claim(env) {
             if cx.peers.is_running(node) {
                 let name = cx.peers.name(node);
-                cx.out.log(format!("{name} has the best CIB ({claim}): requesting it"));
+                cx.out.log(format!("{name} has the best CIB ({}): requesting it", claim.version));
                 cx.out.push(Output::SyncFrom(name.to_string()));
                 cx.timers.start(Timer::Copy, env.now_ms, SYNC_TIMEOUT_MS);
                 self.awaited = Some(node);
@@ -72,15 +103,15 @@ impl Copies {
     }
 
     /// The best claim, unless it is ours.
-    fn better_claim(&self, env: &Env<'_>) -> Option<(NodeId, Version)> {
+    fn better_claim(&self, env: &Env<'_>) -> Option<(NodeId, Claim)> {
         let (node, claim) = self.claims.iter().rev().max_by_key(|(_, claim)| **claim)?;
-        (*claim > own_version(env)).then_some((*node, *claim))
+        (*claim > Claim::own(env)).then_some((*node, *claim))
     }
 
     /// The awaited copy has arrived. Returns whether it is as new as its node claimed.
     pub fn receive(&mut self, cx: &mut Context, env: &Env<'_>) -> bool {
         let claim = self.stop_waiting(cx).and_then(|node| self.claims.remove(&node));
-        claim.is_none_or(|claim| claim <= own_version(env))
+        claim.is_none_or(|claim| claim <= Claim::own(env))
     }
 
     /// Our copy has won, so it may replace those of all nodes that have reported.

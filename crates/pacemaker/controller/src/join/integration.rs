@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
-use cib::Version;
 use pacemaker_wire::own::cib::{Ancestors, LINEAGE};
 use pacemaker_wire::own::controller::{ACCOUNT, CLUSTER_FEATURE_SET};
 use xml::Element;
 
-use super::copies::Copies;
+use super::copies::{Claim, Copies};
 use super::feature_set::{can_read, feature_set_of, major, newer};
 use crate::context::{Context, Env};
 use crate::membership::{Join, Peers};
@@ -175,7 +174,7 @@ impl Integration {
         if from != cx.config.id
             && let Some(tuple) = body(request)
         {
-            self.copies.note(from, Version::of(tuple));
+            self.copies.note(from, Claim::read(tuple));
         }
         cx.peers.set_phase(from, Join::Requested);
 

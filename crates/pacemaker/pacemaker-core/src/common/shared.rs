@@ -31,6 +31,7 @@ macro_rules! env {
             zone: $shared.config.zone,
             age: $shared.now.age,
             cib: &$shared.cib,
+            lacks_status: $shared.cib.lacks_status(),
         }
     };
 }
