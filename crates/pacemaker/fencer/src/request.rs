@@ -89,12 +89,18 @@ fn client_name(message: Element<'_>) -> &str {
 
 impl Fencer {
     /// Holds requests while agent metadata is being fetched, since the replies would be wrong without it.
+    ///
+    /// Results are never held, so a peer's word that an operation is pending must not be either: it would follow the result.
     pub(crate) fn hold_or_dispatch(&mut self, now: Now, held: Held) {
-        if self.questions.are_urgent() && self.held.len() < MAX_HELD {
-            self.held.push_back(held);
-        } else {
-            self.carry_out(now, held, true);
+        let is_peer_history = held.sender.peer().is_some() && matches!(held.request, Request::History);
+        if is_peer_history || !self.questions.are_urgent() || self.held.len() >= MAX_HELD {
+            return self.carry_out(now, held, true);
         }
+
+        if matches!(held.request, Request::Query(_)) {
+            self.note_query(now, &held.sender, held.message.root_element());
+        }
+        self.held.push_back(held);
     }
 
     pub(crate) fn release(&mut self, now: Now) {
