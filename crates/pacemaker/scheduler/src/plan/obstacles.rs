@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use base::Score;
+
 use super::implications::Implications;
 use super::migrations::Migrations;
 use super::needs::{Need, Scope};
@@ -72,6 +74,7 @@ pub(super) fn solve(
 ) -> Solution<Obstacle> {
     let pinned = pinned(state, outline, needs);
     let in_use = prerequisites_in_use(state, needs);
+    let stalled = stalled_prerequisites(state, placement, outline, needs, causes);
     Solution::of(state, |rules| {
         for (index, resource) in state.config.resources.enumerate() {
             let mut previous = None;
@@ -133,7 +136,7 @@ pub(super) fn solve(
                 rules.all(&[start], need.dependent, Obstacle::Awaits(start));
             }
             if need.bond == Bond::Lasting {
-                add_reverse(state, outline, causes, &in_use, rules, need);
+                add_reverse(state, outline, causes, &in_use, &stalled, rules, need);
             }
         }
     })
@@ -261,13 +264,76 @@ fn prerequisites_in_use(state: &ClusterState, needs: &[Need<'_>]) -> BTreeSet<Re
     in_use
 }
 
+/// The prerequisites of the dependents that should leave a node, but cannot. Pacemaker stops and demotes no part of them.
+fn stalled_prerequisites(
+    state: &ClusterState,
+    placement: &Placement,
+    outline: &Outline,
+    needs: &[Need<'_>],
+    causes: &Solution<Cause>,
+) -> BTreeSet<ResourceIdx> {
+    let lasting = needs.iter().filter(|need| need.bond == Bond::Lasting);
+    let stuck_clones: BTreeSet<_> = lasting
+        .clone()
+        .filter(|need| loses_partner(state, outline, causes, need))
+        .map(|need| state.config.top(need.dependent.resource))
+        .collect();
+
+    let mut stalled: BTreeSet<_> = lasting
+        .filter(|need| stuck_clones.contains(&state.config.top(need.dependent.resource)))
+        .map(|need| need.prerequisite.resource)
+        .collect();
+    for requirement in placement.requirements.iter().filter(|one| one.bond == Bond::Lasting) {
+        if is_kept_by_later_member(state, placement, requirement.dependent.resource) {
+            stalled.insert(requirement.prerequisite.resource);
+        }
+    }
+    stalled
+}
+
+/// Whether the dependent is an unmanaged instance whose interleaved partner is missing, or should stop and not start again there.
+fn loses_partner(state: &ClusterState, outline: &Outline, causes: &Solution<Cause>, need: &Need<'_>) -> bool {
+    let Scope::SameNode(partner) = need.scope else { return false };
+    let is_leaving = |stop: Step| {
+        causes.has(stop) && !is_restart(state, outline, stop) && !is_unconditional(state, outline, stop)
+    };
+
+    need.dependent.phase == Phase::Start
+        && is_released(state, need.dependent.resource)
+        && is_stuck(state, need.dependent.inverse())
+        && partner.is_none_or(|partner| {
+            state.config.primitives(partner).any(|part| is_leaving(Phase::Stop.of(part)))
+        })
+}
+
+/// Whether a running member of a group would move to another node, if a later member had not failed to stop.
+fn is_kept_by_later_member(state: &ClusterState, placement: &Placement, member: ResourceIdx) -> bool {
+    let Some(group) = state.config.group_of(member) else { return false };
+    let has_failed_stop = |later: &ResourceIdx| {
+        state.resource_state(*later).is_abandoned()
+            && state.observed.bans.iter().any(|ban| ban.resource == *later)
+    };
+    let mut later = state.resource(group).children.iter().skip_while(|one| **one != member).skip(1);
+    if !state.is_controlled(member) || !later.any(has_failed_stop) {
+        return false;
+    }
+
+    let Some(current) = state.current_node(member) else { return false };
+    state.config.nodes.indices().any(|node| {
+        node != current
+            && state.node_state(node).is_available()
+            && placement.scores(group).score(node) > Some(Score::MINUS_INFINITY)
+    })
+}
+
 /// A prerequisite keeps its role while a dependent cannot give up its own. An administrator who makes a dependent unmanaged takes
-/// over that responsibility, except within a group and between interleaved instances.
+/// over that responsibility, except within a group, between interleaved instances, and for a `stalled` prerequisite on its node.
 fn add_reverse(
     state: &ClusterState,
     outline: &Outline,
     causes: &Solution<Cause>,
     in_use: &BTreeSet<ResourceIdx>,
+    stalled: &BTreeSet<ResourceIdx>,
     rules: &mut Rules,
     need: &Need<'_>,
 ) {
@@ -284,7 +350,9 @@ fn add_reverse(
         || state
             .activity(leaving.resource)
             .any(|presence| state.config.node_launcher(presence.node) == launcher);
-    if leaving.phase.raises_role() || (holds_back && is_contained) || !(causes.has(leaving) || holds_back) {
+    let is_stalled = is_stuck(state, leaving) && !is_blocked && !is_contained && stalled.contains(&provider);
+    let is_awaited = causes.has(leaving) || holds_back;
+    if leaving.phase.raises_role() || (holds_back && is_contained) || !(is_awaited || is_stalled) {
         return;
     }
 
@@ -324,8 +392,9 @@ fn add_reverse(
             } else {
                 is_restart(state, outline, step)
             };
-            let is_released = outline.forfeits.has(step) || (holds_back && !is_sibling && gives_way);
-            if causes.has(step) && !is_lost && !is_dispensable && !is_released {
+            let is_released = is_dispensable || (holds_back && !is_sibling && gives_way);
+            let is_held = (is_awaited && !is_released) || (is_stalled && is_beside);
+            if causes.has(step) && is_held && !is_lost && !outline.forfeits.has(step) {
                 rules.all(&[leaving], step, Obstacle::Awaits(leaving));
             }
         }

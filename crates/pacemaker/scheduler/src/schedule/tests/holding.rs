@@ -380,3 +380,43 @@ fn a_dependent_recovers_beside_a_primary_that_cannot_be_demoted() {
     assert_eq!(calls(&example("stop=0@1").schedule()), ["start ip n1"]);
     assert_eq!(calls(&example(failed).ban("ip", "n1").schedule()), ["stop ip n1"]);
 }
+
+/// As with Pacemaker, whose transition stalls before the first stop.
+#[test]
+fn no_partner_restarts_below_an_unmanaged_clone_that_holds_another_one() {
+    for meta in ["is-managed=false", "maintenance=true"] {
+        for banned in ["dlm-clone", "lvm-clone"] {
+            let mut example = Example::default().cloned("fs", &format!("interleave=true {meta}"));
+            for id in ["dlm", "lvm"] {
+                example = example.cloned(id, "interleave=true").order(&format!("{id}-clone"), "fs-clone");
+            }
+            example = example.recorded("dlm", 1, "start=0@1 monitor=1@2").started("dlm", 2, 0);
+            for node in [1, 2] {
+                example = example.started("lvm", node, 0).started("fs", node, 0);
+            }
+
+            assert_eq!(calls(&example.schedule()), ["start dlm n1", "stop dlm n1"], "{meta}");
+            assert_eq!(calls(&example.ban(banned, "n2").schedule()), [""; 0], "{meta} {banned}");
+        }
+    }
+}
+
+#[test]
+fn no_partner_restarts_below_an_unmanaged_clone_that_lacks_another_one() {
+    let example = Example::default().cloned("dlm", "interleave=true").ban("dlm-clone", "n2");
+    let example = example.cloned("fs", "interleave=true is-managed=false").order("dlm-clone", "fs-clone");
+    let example = example.recorded("dlm", 1, "start=0@1 monitor=1@2").started("fs", 1, 0).started("fs", 2, 0);
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+/// Pacemaker waits for the stop of `ip` only if its group has another node to go to.
+#[test]
+fn a_group_that_cannot_move_holds_an_instance_that_an_unmanaged_dependent_uses() {
+    let mut example = Example::default().primitive("ip", "").primitive("port", "").grouped("site");
+    example = example.started("ip", 2, 0).recorded("port", 2, "start=0@1 stop=1@2");
+    example = example.cloned("nfs", "").started("nfs", 1, 0).started("nfs", 2, 0).ban("nfs-clone", "n1");
+    example = example.running("app", "is-managed=false").order("nfs-clone", "app").order("nfs-clone", "ip");
+
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+    assert_eq!(calls(&example.ban("site", "n1").schedule()), ["stop nfs n1"]);
+}
