@@ -165,7 +165,14 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
 
         // A ban moves the unit only if the follower can come along. One that stays where it is still speaks for its own followers.
         let reachable = if is_held { &occupied } else { possible };
-        let is_futile = path.weight > 0.0 && is_futile_ban(&preferred, reachable, &occupied);
+        // As with Pacemaker, a group also leaves the node of a ban if the banned member stays stopped.
+        let group = board.state.config.group_of(follower.resource());
+        let is_stopped_member = matches!(unit, Unit::Single(_))
+            && possible.count() == 0
+            && group.is_some()
+            && group == board.state.config.group_of(unit.resource());
+        let is_futile =
+            path.weight > 0.0 && !is_stopped_member && is_futile_ban(&preferred, reachable, &occupied);
         if is_futile {
             preferred = scores.map(|own| own.and(Some(Score::ZERO)));
         }

@@ -373,3 +373,10 @@ fn a_follower_that_has_already_stopped_still_fails_over() {
         assert!(has(&example.ban("web", "n1").schedule(), "web_start_0 n2"), "{running:?}");
     }
 }
+
+#[test]
+fn a_group_leaves_the_node_from_which_a_stopped_member_is_banned() {
+    let example = Example::default().running("lvm", "").primitive("fs", "target-role=Stopped");
+    let example = example.primitive("server", "").grouped("nfs").ban("server", "n1");
+    assert_eq!(calls(&example.schedule()), ["start lvm n2", "stop lvm n1"]);
+}
