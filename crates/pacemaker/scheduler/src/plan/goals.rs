@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use super::needs::{Need, Scope, has_unmanaged_connection};
 use super::obstacles::{add_collective, add_need};
-use super::{Cause, Obstacle, Phase, Solution, Step};
+use super::{Cause, Obstacle, Phase, Solution, Step, causes};
 use crate::config::QuorumPolicy;
+use crate::digest::Drift;
 use crate::ids::IndexVec;
 use crate::observed::FenceReason;
 use crate::placement::{Placement, Target};
 use crate::requirements::Bond;
-use crate::{ClusterState, ResourceIdx, Role};
+use crate::{ClusterState, Recheck, ResourceIdx, Role};
 
 /// The starts and promotions whose roles the resources will not have, if the `given` steps do not happen either.
 /// An asymmetrical ordering counts only for the steps that are `due`.
@@ -43,7 +44,7 @@ pub(super) fn shortfalls(
             if placement.node(index).is_none() {
                 rules.all(&[], start, Obstacle::NoTarget);
             } else if let Some(obstacle) =
-                unreliability(state, placement, index).or_else(|| lack_of_quorum(state, index))
+                unreliability(state, placement, index).or_else(|| lack_of_quorum(state, placement, index))
             {
                 rules.all(&[], start, obstacle);
             }
@@ -123,11 +124,21 @@ fn unreliability(state: &ClusterState, placement: &Placement, primitive: Resourc
     (own.blocked.is_some() || is_lost || is_neglected).then_some(Obstacle::Unmanaged)
 }
 
-/// Another partition may run the resource. A frozen partition keeps only what it knows to be its own.
-fn lack_of_quorum(state: &ClusterState, primitive: ResourceIdx) -> Option<Obstacle> {
+/// Another partition may run the resource. A frozen partition keeps only what it knows to be its own. As with Pacemaker, that
+/// excludes a start with changed parameters, which may name something that the other partition uses.
+fn lack_of_quorum(state: &ClusterState, placement: &Placement, primitive: ResourceIdx) -> Option<Obstacle> {
+    // The address of a replica's connection changes with its host, without a change of the configuration.
+    let is_redefined = || {
+        let mut recheck = Recheck::new(state.config.settings.now_s);
+        !state.resource(primitive).is_connection
+            && causes::drift(state, placement, primitive, &mut recheck) == Drift::Fundamental
+    };
+
     match state.quorum_restriction(primitive)? {
         QuorumPolicy::Stop => Some(Obstacle::NoQuorum),
-        QuorumPolicy::Freeze if state.role(primitive) == Role::Stopped => Some(Obstacle::QuorumFreeze),
+        QuorumPolicy::Freeze if state.role(primitive) == Role::Stopped || is_redefined() => {
+            Some(Obstacle::QuorumFreeze)
+        }
         _ => None,
     }
 }

@@ -168,3 +168,21 @@ fn a_remote_node_is_fenced_only_if_its_connection_has_no_host() {
 fn a_partition_without_quorum_fences_no_remote_node_that_another_may_use() {
     assert!(!fences_remote_node(false, |example| example.ban("r", "n1")));
 }
+
+#[test]
+fn a_frozen_partition_recovers_a_resource_but_does_not_start_it_with_other_parameters() {
+    let frozen = |results, is_changed| {
+        let example = Example { options: "no-quorum-policy=freeze", ..Example::default() };
+        edited(&example.primitive("fs", "").recorded("fs", 1, results), |cib| {
+            cib.set_attr(cib.root(), "have-quorum", "0");
+            if is_changed {
+                let set =
+                    cib.append_with(element(cib, "primitive", "fs"), "instance_attributes", &[("id", "i")]);
+                cib.append_with(set, "nvpair", &[("id", "v"), ("name", "device"), ("value", "other")]);
+            }
+        })
+    };
+
+    assert_eq!(calls(&frozen("start=0@1 monitor=1@2", false)), ["start fs n1", "stop fs n1"]);
+    assert_eq!(calls(&frozen("start=0@1", true)), ["stop fs n1"]);
+}
