@@ -187,6 +187,19 @@ impl Configuration {
         self.subtree(resource).filter(|part| self.resources[*part].is_primitive())
     }
 
+    /// The orphans that were primitives of a unique clone before its `clone-max` was lowered.
+    pub(crate) fn removed_instances(&self, clone: ResourceIdx) -> Vec<ResourceIdx> {
+        if self.resources[clone].as_clone().is_none() || !self.has_unique_parts(clone) {
+            return Vec::new();
+        }
+
+        let is_instance = |orphan: &ResourceIdx| {
+            let name = cib_model::text::clone_strip(&self.resources[*orphan].id);
+            self.primitives(clone).any(|part| *self.resources[part].configured_id() == *name)
+        };
+        self.resources.indices().filter(|one| self.resources[*one].is_removed()).filter(is_instance).collect()
+    }
+
     /// The instances of a clone, or the containers of a bundle. Any other resource has none.
     pub fn instances(&self, resource: ResourceIdx) -> &[ResourceIdx] {
         match &self.resources[resource].details {

@@ -105,6 +105,9 @@ pub(super) fn choose(board: &mut Board<'_>, collective: ResourceIdx) {
             || state.config.primitives(instance).any(|part| held.contains(&part))
     };
     let mut count = clone.children.iter().filter(|instance| is_stuck(**instance)).count();
+    // The members of a removed group are separate orphans on one node.
+    let orphans = state.config.removed_instances(collective).into_iter().filter(|orphan| is_stuck(*orphan));
+    count += NodeMask::of(orphans.filter_map(|orphan| state.current_node(orphan))).count();
     let mut per_node = NodeMap::<u32>::default();
     candidates.sort_by_cached_key(|candidate| {
         let instance = candidate.instance;

@@ -418,7 +418,8 @@ fn add_promotion_limit(
     clone: ResourceIdx,
 ) {
     let [demotions, promotions] = [Phase::Demote, Phase::Promote].map(|phase| {
-        let steps = state.config.primitives(clone).map(|primitive| phase.of(primitive));
+        let primitives = state.config.primitives(clone).chain(state.config.removed_instances(clone));
+        let steps = primitives.map(|primitive| phase.of(primitive));
         steps.filter(|step| causes.has(*step)).collect::<Vec<_>>()
     });
     for demotion in demotions {

@@ -46,6 +46,16 @@ pub(super) fn add(draft: &mut Draft<'_>, collective: ResourceIdx) {
     }
 }
 
+/// `promoted-max` also covers the instances that have become orphans.
+pub(super) fn await_removed_instances(draft: &mut Draft<'_>) {
+    let config = &draft.state.config;
+    for (clone, _) in config.resources.enumerate().filter(|(_, resource)| resource.is_promotable) {
+        for orphan in config.removed_instances(clone) {
+            draft.order_steps(Phase::Demote.of(orphan), Phase::Promote.of(clone), Strength::Required);
+        }
+    }
+}
+
 fn enclose(draft: &mut Draft<'_>, step: Step, parts: &[ResourceIdx]) {
     let Step { resource, phase } = step;
     let mut entry = draft.milestone(Work::Role(phase), resource);

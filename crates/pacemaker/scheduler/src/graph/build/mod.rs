@@ -62,6 +62,7 @@ pub(crate) fn build(state: &ClusterState, placement: &Placement, plan: &Plan) ->
         }
         collectives::add(&mut draft, top);
     }
+    collectives::await_removed_instances(&mut draft);
     cleanups::add(&mut draft);
     orderings::add(&mut draft);
     remote::order(&mut draft);

@@ -198,3 +198,17 @@ fn a_remote_node_without_a_connection_is_fenced_only_with_quorum() {
         assert_eq!(has(&schedule, "stonith 'reboot' n2"), is_fenced);
     }
 }
+
+/// Pacemaker promotes the remaining instance at once.
+#[test]
+fn a_promotion_waits_for_a_unique_instance_beyond_clone_max() {
+    let example = |options| {
+        let mut example = Example { options, ..Example::default() };
+        example.constraints += "<rsc_location id='l' rsc='db-clone' role='Promoted' node='n2' score='10'/>";
+        let example = example.cloned("db", "promotable=true globally-unique=true clone-max=1");
+        example.recorded("db:1", 1, "start=0@1 promote=0@2").started("db:0", 2, 0)
+    };
+
+    assert_sequence(&example("").schedule(), &["db:1_demote_0 n1", "db:0_promote_0 n2"]);
+    assert_eq!(calls(&example("stop-removed-resources=false").schedule()), [""; 0]);
+}
