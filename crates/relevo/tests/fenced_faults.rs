@@ -90,9 +90,14 @@ fn split(c: &Cluster, node: &str) -> Vec<String> {
 
 /// The surviving nodes can write neither their CIB nor their scheduler inputs.
 fn full_disks(c: &Cluster, node: &str) -> Vec<String> {
-    const FILL: &str = "cd /var/lib; mkdir /run/full && mount -t tmpfs -o size=16m none /run/full && \
-        cp -a pacemaker/. /run/full && mount --bind /run/full pacemaker && ! cat /dev/zero >/run/full/filler";
-    others(c, node).iter().for_each(|other| drop(c.ok(other, FILL)));
+    for other in others(c, node) {
+        c.ok(&other, "mkdir /run/full && mount -t tmpfs -o size=16m none /run/full");
+        // The copy fails if the CIB manager renames a temporary file meanwhile.
+        c.until("the files are copied", |c| c.run(&other, "cp -a /var/lib/pacemaker/. /run/full").0 == 0);
+        c.ok(&other, "mount --bind /run/full /var/lib/pacemaker");
+        c.ok(&other, "! cat /dev/zero >/run/full/filler");
+    }
+
     let hit = power_cut(c, node);
     c.until("another node takes over", |c| !c.holders().is_empty());
     for other in others(c, node) {

@@ -86,7 +86,11 @@ fn views_and_pictures_after_a_failover() {
     let summary = |node: &str| -> serde_json::Value {
         serde_json::from_str(&c.ok(node, "relevo events --summary --json --since 1h CLUSTER_IP")).unwrap()
     };
-    // The fenced node has received the events that it missed.
+    // The fenced node receives the events and the incident that it missed shortly after it has joined.
+    c.until("both nodes have the failover", |_| {
+        let has_ended = |node| summary(node)["failovers"][0]["outages"][0]["to_node"].is_string();
+        ["nodo2", "nodo1"].into_iter().all(has_ended)
+    });
     for summary in ["nodo2", "nodo1"].map(summary) {
         let failover = &summary["failovers"][0];
         assert_eq!(

@@ -153,7 +153,9 @@ export async function complete(page, action, fields = {}) {
     await fill();
   }
   const force = panel.locator("[name=force]");
-  await go.or(force).first().waitFor();
+  await go.or(force).first().waitFor().catch(async () => {
+    throw new Error(`${action} cannot be applied: ${(await panel.innerText()).replaceAll(/\s+/g, " ")}`);
+  });
   if (fields.force) {
     // Some refusals occur only when the action is applied.
     if ((await force.count()) === 0) await go.click();
