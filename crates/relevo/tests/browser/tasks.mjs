@@ -21,7 +21,8 @@ await page.fill("[name=agent]", "Dumy");
 await press("Next");
 await panel.getByRole("alert").getByText("Dumy").waitFor();
 await inspect(page, "unknown-agent");
-await follow("ocf:pacemaker:Dummy");
+// The other Dummy sleeps for 30 s in a monitor of depth 10, which would hold up all later steps.
+await follow("ocf:heartbeat:Dummy");
 await complete(page, "create", { group: "SITE" });
 
 // A short name, an address with its prefix length, and a position in the group.
@@ -60,11 +61,15 @@ for (const action of ["Unmanage", "Manage", "Disable", "Enable"]) {
 
 // A fence device is tested after its creation, and a wrong password is found without fencing a node.
 await act(visit, "/manage/fencing", "device-create", { id: "power", agent: "lab", o_ip: "strip-a", o_password: "wrong", o_pcmk_host_list: [one, two] });
+// The cluster's own attempts to start the device must not overlap with the test or the correction.
+const device = page.locator("main").locator("li, tr").filter({ hasText: "stonith:fence_lab" });
+await device.filter({ hasText: "Clean up" }).getByText("Stopped").waitFor();
 await follow("Test connection: power");
 await confirm(page);
 await panel.getByRole("alert").getByText(/The test of fence device 'power'.*wrong password/).waitFor();
 await inspect(page, "device-test-failed");
 await act(visit, "/manage/fencing", "device-update", { o_password: "right" });
+await device.getByText("Started").waitFor();
 await follow("Test connection: power");
 await complete(page, "device-test");
 
