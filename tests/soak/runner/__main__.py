@@ -17,7 +17,7 @@ from live.lab import LabError
 from . import administration, standby
 from .cluster import Cluster
 from .configuration import Setup, Topology
-from .judge import NO_EFFECT, Judge, Outcome, Verdict
+from .judge import NO_EFFECT, PANIC, Judge, Outcome, Verdict
 from .plan import ROLES, Plan, choices, parse, random_plan, show
 
 CANNOT_RUN = 2
@@ -41,6 +41,11 @@ STANDBY_SELF_TESTS = (
     ("0 0 fence active", 5, {Verdict.FENCED}),
     ("0 8 fail active db monitor", 5, {Verdict.INTERRUPTED}),
     ("0 6 slow active app start 3; 0.2 2 crash active app", 5, {Verdict.UNSERVED}),
+)
+# Log messages that no sabotage can cause, and whether each is a panic. Upstream logs the second when its scheduler is killed.
+LOG_SELF_TESTS = (
+    ("the scheduler failed on this configuration", True),
+    ("Connection to the scheduler failed", False),
 )
 
 
@@ -125,6 +130,11 @@ def replay(run: Run, plans: list[Plan], minimises: bool) -> bool:
 
 
 def self_test(run: Run) -> bool:
+    for line, is_panic in LOG_SELF_TESTS:
+        if bool(PANIC.search(line)) != is_panic:
+            print(f"the judge misreads this log message: {line}")
+            return False
+
     noticed: set[Verdict] = set()
     for setup, tests in ((Setup(), SELF_TESTS), (Setup(spares_active_node=True), STANDBY_SELF_TESTS)):
         for text, patience_s, expected in tests:

@@ -28,7 +28,7 @@ STABLE_S = 3.5
 # The same while a fault lasts, in addition to the detection time. It also covers a delayed fencing.
 STABLE_DURING_FAULT_S = STABLE_S + FENCING_DELAY_S
 
-PANIC = re.compile(r"panicked at|Internal error|terminated with signal (4|6|7|11)\b|scheduler failed")
+PANIC = re.compile(r"panicked at|Internal error|terminated with signal (4|6|7|11)\b|the scheduler failed on this")
 # How far a measure may exceed its first value, by unit.
 ALLOWED_GROWTH = {"kB": 20_000, "descriptors": 25, "threads": 8, "files": 60, "zombies": 5}
 # Prints lines of OWNER UNIT VALUE.
