@@ -390,7 +390,7 @@ fn add_reverse(
             let gives_way = if is_blocked {
                 is_urgent() && (is_instance || state.resource(leaving.resource).parent.is_some())
             } else {
-                is_restart(state, outline, step)
+                stays_on_its_node(state, outline, step.resource)
             };
             let is_released = is_dispensable || (holds_back && !is_sibling && gives_way);
             let is_held = (is_awaited && !is_released) || (is_stalled && is_beside);
@@ -401,8 +401,13 @@ fn add_reverse(
     }
 }
 
-/// Whether the role is taken again on the same node. The other dependents stop for that, and would stay down if an unmanaged
-/// one prevented it.
+/// Whether a primitive only restarts or changes its role. The other dependents stop for that, and another promotion may wait for
+/// it. They would stay down if an unmanaged dependent prevented it.
+fn stays_on_its_node(state: &ClusterState, outline: &Outline, primitive: ResourceIdx) -> bool {
+    outline.goals[primitive].is_some_and(|goal| state.current_node(primitive) == Some(goal.node))
+}
+
+/// Whether the role is taken again on the same node.
 fn is_restart(state: &ClusterState, outline: &Outline, step: Step) -> bool {
     outline.goals[step.resource].is_some_and(|goal| {
         state.current_node(step.resource) == Some(goal.node)

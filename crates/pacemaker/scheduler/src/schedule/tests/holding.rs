@@ -420,3 +420,18 @@ fn a_group_that_cannot_move_holds_an_instance_that_an_unmanaged_dependent_uses()
     assert_eq!(calls(&example.schedule()), [""; 0]);
     assert_eq!(calls(&example.ban("site", "n1").schedule()), ["stop nfs n1"]);
 }
+
+/// As with Pacemaker, an unmanaged instance holds only the stop of its partner. The other promotion waits for this demotion.
+#[test]
+fn the_partner_of_an_unmanaged_instance_hands_over_the_promoted_role() {
+    let mut example = Example::default().with_promotable("db", [10, 5]);
+    example = example.cloned("api", "interleave=true is-managed=false");
+    example = example.started("api", 1, 0).started("api", 2, 0).order_with(
+        "db-clone",
+        "api-clone",
+        AFTER_PROMOTION,
+    );
+    example = example.locate("db-clone", "n1", "role='Promoted' score='-INFINITY'");
+
+    assert_eq!(calls(&example.schedule()), ["demote db n1", "promote db n2"]);
+}
