@@ -191,8 +191,15 @@ impl Totem {
 
     /// Begins an attempt to reach consensus. The last token visit has shown that `token_holders` were alive.
     pub(crate) fn begin_consensus_round(&mut self, token_holders: &Nodes) {
+        // Only the token shows that both directions work. If the heartbeats of a peer that receives nothing counted, that peer
+        // would leave the pair first, and win the fence race.
+        let ignores_heartbeats = token_holders.len() == 2 && !self.takes_shortcuts();
+
         let heard = &mut self.detector.heard;
         heard.retain(|node, _| self.proposal.candidates.contains(node));
+        if ignores_heartbeats {
+            heard.retain(|node, _| !token_holders.contains(node));
+        }
         for node in &self.proposal.candidates {
             if token_holders.contains(node) {
                 let at = heard.entry(*node).or_insert(self.last_token_at);

@@ -54,6 +54,25 @@ fn the_default_is_upstreams_token_timeout_plus_the_consensus_timeout() {
     }
 }
 
+/// Otherwise the deaf node would have a head start in the fence race, or be the only one to fence.
+#[test]
+fn both_nodes_of_a_pair_notice_a_one_way_outage_at_the_same_time() {
+    // knet stops sending when its pings have been unanswered for half of the token timeout.
+    const LINK_TIMEOUT_MS: u64 = 1_500;
+
+    for (deaf, other) in [(1, 2), (2, 1)].map(|(deaf, other)| (NodeId(deaf), NodeId(other))) {
+        for (observer, lost) in [(deaf, other), (other, deaf)] {
+            let mut net = ring(2, 2, TimingSettings::default());
+            net.deaf.insert(deaf);
+            wait(&mut net, LINK_TIMEOUT_MS);
+            net.cut.insert(deaf);
+
+            let after_ms = LINK_TIMEOUT_MS + removed_after(&mut net, observer, lost, 10_000).unwrap();
+            assert!((PAIR_MS..=PAIR_MS + 300).contains(&after_ms), "node {observer}: {after_ms} ms");
+        }
+    }
+}
+
 #[test]
 fn a_node_that_joins_does_not_eject_a_stalled_member() {
     let long = TimingSettings { token_ms: Some(30_000), ..TimingSettings::default() };

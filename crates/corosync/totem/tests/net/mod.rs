@@ -26,6 +26,8 @@ pub struct Net {
     sent: u64,
     /// Nodes whose cables are cut.
     pub cut: BTreeSet<NodeId>,
+    /// Nodes that send, but receive nothing.
+    pub deaf: BTreeSet<NodeId>,
     /// Senders and recipients between which joins are lost.
     pub without_joins: BTreeSet<(NodeId, NodeId)>,
     /// Packet loss by node, in percent, in each direction.
@@ -47,6 +49,7 @@ impl Net {
             wire: BTreeMap::new(),
             sent: 0,
             cut: BTreeSet::new(),
+            deaf: BTreeSet::new(),
             without_joins: BTreeSet::new(),
             lossy: BTreeMap::new(),
             timing: TimingSettings::default(),
@@ -88,7 +91,7 @@ impl Net {
                 Destination::Everybody => all.collect(),
             };
             for to in to {
-                if self.cut.contains(&id) || self.cut.contains(&to) {
+                if self.cut.contains(&id) || self.cut.contains(&to) || self.deaf.contains(&to) {
                     continue;
                 }
                 if transmit.bytes[TYPE_OFFSET] == JOIN && self.without_joins.contains(&(id, to)) {
