@@ -41,6 +41,9 @@ def disk_faults(setup: Setup) -> list[Choice]:
 def all_faults(setup: Setup) -> list[Choice]:
     ring = (setup.token_s, setup.detection_s, setup.detection_s, setup.primary_timeout_s)
     outage = (*ring, setup.detection_s + PRIORITY_DELAY_S)
+    if setup.upstream_nodes and setup.has_fence_races:
+        # Upstream's active node does not notice a split that ends at once, and its links take 2 s to return.
+        outage = (setup.token_s - 1, setup.primary_timeout_s, setup.detection_s + PRIORITY_DELAY_S)
     stall = (setup.token_s, setup.primary_timeout_s, DEFAULT_TIMEOUT_S, HEARTBEAT_TIMEOUT_S)
     pacemaker: tuple[str, ...] = ("controld", "controld", "pacemakerd")
     if setup.upstream_nodes:
