@@ -93,6 +93,8 @@ fn one_watcher_restores_routes_and_reports_second_holders() {
     await_listed(&c, ": healthy", 4);
     let is_ok = |c: &Cluster| c.run("nodo1", "relevo status --check").0 == 0;
     assert!(!is_ok(&c));
+    let advice = c.run("nodo2", "relevo doctor").1;
+    assert!(advice.contains("remove it from every host except nodo1"), "{advice}");
     c.ok("nodo2", &format!("ip addr del {IP}/16 dev eth0"));
     c.until("the warnings end", is_ok);
 
