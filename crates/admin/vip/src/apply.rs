@@ -32,6 +32,10 @@ reports! {
         Undone = Other("The virtual IP was not set up, and the changes were undone"),
         LeftRunning = Other("The virtual IP was not set up. If the cluster was enabled or started on a node, that was not undone; all other changes were"),
         NotUndone = Other("The virtual IP was not set up, and not all changes could be undone. 'pcs config' shows what is left"),
+        ClusterLeft = Other(
+            "The virtual IP was not set up, and not all changes could be undone. Run 'pcs cluster destroy' on each node that \
+             still has a corosync.conf, such as one that was unreachable"
+        ),
         NodesUnchanged = Other("Not all changes of the nodes were made. Remove the cause, and repeat the command"),
         NodesKept = Other("The nodes were changed as planned, and stay so"),
         Unfinished = Other("The virtual IP is configured, but a later step has failed. Repeat the command to finish"),
@@ -56,7 +60,7 @@ fn batches(steps: &[Step]) -> impl Iterator<Item = &[Step]> {
 /// If a step fails. The earlier ones are then undone, unless the addresses work already.
 pub fn apply(env: &mut Env<'_>, plan: &Plan, detail: Detail) -> Result<(), Error> {
     // Undoing must never destroy a cluster that someone else has created.
-    if matches!(plan.steps.first(), Some(Step::SetUpCluster(_))) && env.paths.has_cluster() {
+    if matches!(plan.steps.first(), Some(Step::SetUpCluster { .. })) && env.paths.has_cluster() {
         return Err(Error::failed(EditReport::Outdated));
     }
     plan.require_confirmed()?;
@@ -122,14 +126,16 @@ fn configure(env: &mut Env<'_>, steps: &[Step], detail: Detail) -> Result<(), Er
         }
 
         let has_started = begun.iter().any(|one| matches!(one, Begun::Step(Step::StartCluster)));
+        let is_new = matches!(steps.first(), Some(Step::SetUpCluster { .. }));
         return Err(Error::failed(match (is_undone, has_started) {
+            (false, _) if is_new => ApplyReport::ClusterLeft,
             (false, _) => ApplyReport::NotUndone,
             (true, true) => ApplyReport::LeftRunning,
             (true, false) => ApplyReport::Undone,
         }));
     }
 
-    if steps.iter().any(|step| matches!(step, Step::SetUpCluster(_) | Step::StartCluster)) {
+    if steps.iter().any(|step| matches!(step, Step::SetUpCluster { .. } | Step::StartCluster)) {
         new_cluster::authenticate(env, &conf::members(env.paths)?);
     }
     if let Err(error) = run_all(env, rest, detail, &mut begun) {
@@ -190,11 +196,12 @@ fn save(env: &mut Env<'_>, edits: &[&Edit]) -> Result<Document, Error> {
 
 fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
     match step {
-        Step::SetUpCluster(plan) => {
-            let startup = Startup { enable: true, start: true, wait: SETTLE };
+        Step::SetUpCluster { plan, starts_at_boot } => {
+            let startup = Startup { enable: *starts_at_boot, start: true, wait: SETTLE };
             cluster::setup(env, &Setup { plan: (**plan).clone(), startup, ..Setup::default() })?;
             new_cluster::verify(env)
         }
+        Step::EnableCluster => cluster::enable(env, &Target::All),
         Step::StartCluster => {
             cluster::enable(env, &Target::All)?;
             cluster::start(env, &Target::All, SETTLE)?;
@@ -340,7 +347,7 @@ fn recheck(env: &mut Env<'_>, request: &Request, indexes: &[usize], nodes: &[Str
 
 fn undo(env: &mut Env<'_>, begun: &Begun<'_>) -> Result<(), Error> {
     match begun {
-        Begun::Step(Step::SetUpCluster(_)) if env.paths.has_cluster() => cluster::destroy_all(env),
+        Begun::Step(Step::SetUpCluster { .. }) if env.paths.has_cluster() => cluster::destroy_all(env),
         Begun::Step(Step::SetTotem { previous, .. }) => set_totem(env, previous),
         Begun::Step(Step::StopKeepalived { nodes, addresses, are_masters }) => {
             keepalived::control(env, nodes, Control::Start)?;

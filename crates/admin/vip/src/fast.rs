@@ -94,7 +94,7 @@ pub(super) fn conf_after(conf: Option<&Section>, steps: &[Step]) -> Section {
     let mut conf = conf.cloned().unwrap_or_default();
     for step in steps {
         match step {
-            Step::SetUpCluster(plan) => {
+            Step::SetUpCluster { plan, .. } => {
                 conf.ensure("totem").set("cluster_name", &plan.name);
                 conf.ensure("nodelist").sections = vec![Section::new("node"); plan.nodes.len()];
             }

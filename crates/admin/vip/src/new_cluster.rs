@@ -204,5 +204,5 @@ pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey
     env.settle(issues)?;
 
     check_networks(env, hosts, local, &links, &without_pcsd)?;
-    Ok(Step::SetUpCluster(Box::new(plan)))
+    Ok(Step::SetUpCluster { plan: Box::new(plan), starts_at_boot: true })
 }

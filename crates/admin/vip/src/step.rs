@@ -15,7 +15,12 @@ use super::{NodeChange, Request};
 /// `Display` gives the command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
-    SetUpCluster(Box<cluster::Plan>),
+    SetUpCluster {
+        plan: Box<cluster::Plan>,
+        starts_at_boot: bool,
+    },
+    /// Lets a new cluster start at boot, once it has replaced keepalived.
+    EnableCluster,
     /// Continues an interrupted setup.
     StartCluster,
     /// It comes before or after all other steps, and a failure of those does not undo it.
@@ -58,7 +63,7 @@ impl Step {
     /// A sentence for the plan, if the step concerns the whole cluster.
     pub(super) fn summary(&self) -> Option<String> {
         match self {
-            Step::SetUpCluster(plan) => {
+            Step::SetUpCluster { plan, .. } => {
                 let nodes: Vec<String> = plan
                     .nodes
                     .iter()
@@ -75,7 +80,7 @@ impl Step {
     /// What a user waits for during the step, if it takes time.
     pub(super) fn progress(&self) -> Option<&'static str> {
         match self {
-            Step::SetUpCluster(_) | Step::StartCluster => Some("Starting the cluster"),
+            Step::SetUpCluster { .. } | Step::StartCluster => Some("Starting the cluster"),
             Step::ChangeNodes(change) => Some(change.progress()),
             Step::AwaitChecks(_) => Some("Waiting for the checks"),
             Step::AwaitStart(_) => Some("Waiting for the address"),
@@ -94,7 +99,7 @@ impl Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Step::SetUpCluster(plan) => {
+            Step::SetUpCluster { plan, starts_at_boot } => {
                 write!(f, "pcs cluster setup {}", plan.name)?;
                 for node in &plan.nodes {
                     write!(f, " {}", word(&node.name))?;
@@ -102,8 +107,12 @@ impl fmt::Display for Step {
                         write!(f, " addr={address}")?;
                     }
                 }
-                f.write_str(" --enable --start --wait")
+                if *starts_at_boot {
+                    f.write_str(" --enable")?;
+                }
+                f.write_str(" --start --wait")
             }
+            Step::EnableCluster => f.write_str("pcs cluster enable --all"),
             Step::StartCluster => f.write_str("pcs cluster enable --all && pcs cluster start --all --wait"),
             Step::DisableFencing => write!(f, "pcs property set{}", words(&super::fast::new_properties())),
             Step::SetTotem { options, .. } => {

@@ -51,6 +51,8 @@ fn keepalived_is_replaced_and_returns_if_that_fails() {
         status != 0 && text.contains("front-route has not started") && text.contains("were undone"),
         "{text}"
     );
+    // A node that misses the undoing must not boot with the cluster.
+    assert!(text.contains("pcs cluster setup") && !text.contains("--enable"), "{text}");
     on_both(&c, "test ! -e /etc/corosync/corosync.conf && pidof keepalived");
     await_on(&c, IP, "nodo2");
 
@@ -60,6 +62,7 @@ fn keepalived_is_replaced_and_returns_if_that_fails() {
     await_on(&c, IP, "nodo2");
 
     assert!(c.ok("nodo1", &format!("{import} /run/k.conf")).contains("--prefer nodo2"));
+    on_both(&c, "systemctl is-enabled corosync && systemctl is-enabled pacemaker");
     c.until("keepalived has exited", |c| c.run("nodo2", "pidof keepalived").0 != 0);
     await_on(&c, IP, "nodo2");
 
@@ -70,6 +73,27 @@ fn keepalived_is_replaced_and_returns_if_that_fails() {
     });
     c.ok("nodo1", "touch /run/sick");
     c.until("the address is released", |c| !has(c, "nodo1", IP) && !has(c, "nodo2", IP));
+}
+
+#[test]
+fn an_address_that_keepalived_serves_is_not_lost_to_an_edit_without_a_reload() {
+    if !has_keepalived() {
+        return;
+    }
+    let Some(c) = web_hosts("vip-stale-file") else { return };
+    let further = "172.31.0.102";
+    let file = KEEPALIVED.replace(IP, &format!("{IP}\n        {further}"));
+    on_both(
+        &c,
+        &format!("cat >/run/k.conf <<'END'\n{file}\nEND\n/usr/sbin/keepalived --vrrp -f /run/k.conf"),
+    );
+    await_on(&c, further, "nodo2");
+
+    on_both(&c, &format!("sed -i '/{further}/d' /run/k.conf"));
+    let (status, text) =
+        c.run("nodo1", &format!("relevo vip import /run/k.conf {NEW_CLUSTER} --apply --yes"));
+    assert!(status != 0 && text.contains(&format!("keepalived serves {further}")), "{text}");
+    assert!(has(&c, "nodo2", further));
 }
 
 /// The node with the lower priority is the master. The second instance has only scripts, as in a cloud.

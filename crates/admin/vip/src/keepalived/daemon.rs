@@ -11,7 +11,7 @@ use admin::{files, program};
 use serde::{Deserialize, Serialize};
 use sys::rtnl::Rtnl;
 
-use super::{Service, read};
+use super::{Service, read, state};
 
 const NAME: &str = "keepalived";
 const DEFAULT_FILE: &str = "/etc/keepalived/keepalived.conf";
@@ -24,6 +24,8 @@ const STATE_FILE: &str = "keepalived.data";
 /// Together with [`TIMEOUT`], it is shorter than the timeout of a request to a node.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(40);
 const TIMEOUT: Duration = Duration::from_secs(15);
+/// How long keepalived may take to write its state, where the import can do without it.
+const STATE_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -185,18 +187,15 @@ fn await_scripts() -> io::Result<()> {
     Ok(())
 }
 
-/// Asks keepalived whether it is the master of an instance.
-fn is_master(process: &Process, instance: &str) -> io::Result<bool> {
+/// Makes keepalived write its state, and waits until `find` succeeds on the text. Returns `None` after `patience`.
+fn ask<T>(process: &Process, patience: Duration, find: impl Fn(&str) -> Option<T>) -> io::Result<Option<T>> {
     // systemd may have given it a /tmp of its own.
     let directory = PathBuf::from(format!("/proc/{}/root/tmp", process.pid));
     let path = directory.join(STATE_FILE);
-    let state = || {
+    let answer = || {
         // Any user can create the file.
         path.symlink_metadata().ok().filter(|file| file.uid() == 0)?;
-        let text = fs::read_to_string(&path).ok()?;
-        let (_, section) = text.split_once(&format!("VRRP Instance = {instance}\n"))?;
-        let (state, _) = section.split_once(" State = ")?.1.split_once('\n')?;
-        Some(state == "MASTER")
+        find(&fs::read_to_string(&path).ok()?)
     };
 
     // Hosts in namespaces may share the directory, and are asked at the same time.
@@ -206,9 +205,27 @@ fn is_master(process: &Process, instance: &str) -> io::Result<bool> {
     let _ = files::remove(&path);
 
     sys::signal::kill(process.pid, rustix::process::Signal::USR1.as_raw())?;
+    let began = Instant::now();
+    while answer().is_none() && began.elapsed() < patience {
+        std::thread::sleep(POLL);
+    }
+    Ok(answer())
+}
+
+fn is_master(process: &Process, instance: &str) -> io::Result<bool> {
     let failure = format!("keepalived does not write the state of {instance} to /tmp/{STATE_FILE}");
-    wait_until(&failure, || Ok(state().is_some()))?;
-    state().ok_or_else(|| io::Error::other(failure))
+    ask(process, TIMEOUT, |text| state::is_master(text, instance))?.ok_or_else(|| io::Error::other(failure))
+}
+
+/// The addresses that keepalived serves on this host although its file no longer has them. A keepalived that does not write
+/// its state is judged by its file alone.
+fn unlisted_addresses(process: &Process, found: &Inspection) -> io::Result<Vec<IpAddr>> {
+    let listed: Vec<IpAddr> =
+        found.services.iter().flat_map(|service| super::takeover::ips(&service.request)).collect();
+
+    let mut served = ask(process, STATE_TIMEOUT, state::virtual_addresses)?.unwrap_or_default();
+    served.retain(|ip| found.addresses.contains(ip) && !listed.contains(ip));
+    Ok(served)
 }
 
 fn require_sole_holder(addresses: &[IpAddr]) -> io::Result<()> {
@@ -266,6 +283,17 @@ pub(crate) fn inspect(fallback: &Path) -> io::Result<Inspection> {
             && is_master(process, instance)?
         {
             found.addresses.extend(super::takeover::ips(&service.request));
+        }
+    }
+
+    // The handover names no file. It polls a keepalived that may be starting, and that a signal would then end.
+    let is_handover = fallback.as_os_str().is_empty();
+    if let Some(process) = process.filter(|_| !is_handover && found.refusals.is_empty()) {
+        for ip in unlisted_addresses(&process, &found)? {
+            found.refusals.push(format!(
+                "keepalived serves {ip}, which is no longer in {}. Put it back, or reload keepalived to drop it",
+                file.display()
+            ));
         }
     }
     Ok(found)

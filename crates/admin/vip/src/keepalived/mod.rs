@@ -4,6 +4,7 @@ pub(super) mod daemon;
 mod handover;
 mod keywords;
 mod scripts;
+mod state;
 mod succession;
 mod syntax;
 mod takeover;

@@ -167,6 +167,15 @@ fn merge(service: &Service, found: &[(String, Inspection)], issues: &mut Reports
     request
 }
 
+/// A node that fails during the takeover misses the undoing. It must then boot with keepalived alone.
+fn enable_cluster_last(steps: &mut Vec<Step>) {
+    let Some(Step::SetUpCluster { starts_at_boot, .. }) = steps.first_mut() else { return };
+    *starts_at_boot = false;
+
+    let disabling = steps.iter().position(|step| matches!(step, Step::DisableKeepalived(_)));
+    steps.insert(disabling.unwrap_or(steps.len()), Step::EnableCluster);
+}
+
 impl Takeover {
     /// Reads keepalived's configuration on all nodes. Nothing is changed.
     ///
@@ -249,6 +258,7 @@ impl Takeover {
 
         let mut plan =
             succession.finish(self.nodes_where(|found| found.is_enabled).map(Step::DisableKeepalived));
+        enable_cluster_last(&mut plan.steps);
         if runs_stop_script {
             plan.notes.push("keepalived runs its stop scripts when it ends. After them, each node runs the script for its role. \
                              If a stop script stops a service that no other script starts, remove it and reload keepalived first.".into());
