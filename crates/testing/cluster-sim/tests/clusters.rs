@@ -57,6 +57,28 @@ fn no_post_notification_is_due_from_a_dc_that_was_briefly_deposed() {
     run_overlaps(1_798_913_453_147).unwrap();
 }
 
+/// A node that lost its quorum had queued the stop behind a slow migration.
+#[test]
+fn an_action_that_was_queued_before_the_maintenance_may_begin() {
+    run_overlaps(776_696_113_586).unwrap();
+}
+
+#[test]
+fn actions_that_are_ordered_in_maintenance_mode_are_caught() {
+    let broken = Some(cluster_sim::Broken::IgnoresMaintenance);
+    let is_caught = (0..OVERLAP_SEEDS).any(|seed| {
+        let end = cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL, broken);
+        end.is_err_and(|problem| problem.contains("begins in maintenance mode"))
+    });
+    assert!(is_caught);
+}
+
+/// A node that was stalled has missed the shutdown of the others. One of them starts while the device fences another.
+#[test]
+fn a_fencing_may_outlast_the_start_of_its_target() {
+    cluster_sim::run_cluster(694, None).unwrap();
+}
+
 /// The exceptions of the check must not hide a bug that shows only when a fault aborts a transition.
 #[test]
 fn post_notifications_that_an_abort_skips_are_caught() {

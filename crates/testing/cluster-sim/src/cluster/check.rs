@@ -34,6 +34,8 @@ pub(super) struct Checks {
     lost: BTreeMap<NodeId, BTreeSet<String>>,
     /// Until when there is a reason to fence a node, in ms.
     reasons: BTreeMap<NodeId, u64>,
+    /// Nodes that ran no Pacemaker when their latest fencing was ordered. As upstream, its start does not cancel the order.
+    unmanaged_targets: BTreeSet<NodeId>,
     /// Nodes whose resources cannot be guaranteed to run only once: without fencing, all that were partitioned, and any node
     /// that is on although a fence device reported it off.
     pub unseen: BTreeSet<NodeId>,
@@ -170,6 +172,15 @@ impl Cluster {
         }
     }
 
+    /// Records the state of a node whose fencing has just been ordered. The device may be busy with other targets first.
+    pub(super) fn note_target(&mut self, target: NodeId) {
+        if self.has_daemon(target) {
+            self.checks.unmanaged_targets.remove(&target);
+        } else {
+            self.checks.unmanaged_targets.insert(target);
+        }
+    }
+
     pub(super) fn check_shot(&mut self, by: NodeId, target: NodeId) {
         self.checks.attempts += 1;
         if self.ledger.is_some() {
@@ -183,7 +194,8 @@ impl Cluster {
             self.blame(target);
         }
         // A node without Pacemaker may run anything, even after a clean shutdown if no remaining node knows of it.
-        let is_managed = self.has_daemon(target) && !self.is_hung(target);
+        let was_unmanaged = self.checks.unmanaged_targets.contains(&target);
+        let is_managed = self.has_daemon(target) && !self.is_hung(target) && !was_unmanaged;
         if is_managed && self.checks.reasons.get(&target).is_none_or(|until_ms| *until_ms < self.now_ms()) {
             self.fail(format!("{} shoots {} without a reason", name(by), name(target)));
         }
@@ -337,6 +349,18 @@ mod tests {
         cluster.hosts.get_mut(&NodeId(3)).unwrap().active.insert(promoted("store"));
         let end = scenario::go_on(&mut cluster, "standby n1\nafter 1s\n");
         assert!(end.unwrap_err().contains("store/promoted is started on n2 and runs on n3"));
+    }
+
+    #[test]
+    fn the_fencing_of_a_node_whose_pacemaker_ran_at_the_order_is_noticed() {
+        let mut cluster = scenario::played("nodes 3\nfencing 100ms\nat rest\n", 0).unwrap();
+        // An earlier order, which no device has executed, is no reason.
+        cluster.checks.unmanaged_targets.insert(NodeId(2));
+        cluster.note_target(NodeId(2));
+        cluster.check_shot(NodeId(1), NodeId(2));
+
+        let end = scenario::go_on(&mut cluster, "after 1s\n");
+        assert!(end.unwrap_err().contains("n1 shoots n2 without a reason"));
     }
 
     /// Without fencing, resources in the other partition are unknown until the nodes have rejoined.

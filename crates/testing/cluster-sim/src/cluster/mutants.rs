@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use xml::{Document, NodeId};
+use xml::{Document, Element, NodeId};
 
 use super::Cluster;
 use super::configuration::name;
@@ -30,6 +30,8 @@ pub enum Broken {
     AbortsPostNotifications,
     /// The scheduler ignores ticket constraints.
     IgnoresTickets,
+    /// The scheduler ignores `maintenance-mode`.
+    IgnoresMaintenance,
 }
 
 impl Broken {
@@ -43,11 +45,16 @@ impl Cluster {
     /// The CIB as a broken scheduler reads it.
     pub(super) fn spoil_input<'a>(&self, cib: &'a Document) -> Cow<'a, Document> {
         let mut cib = Cow::Borrowed(cib);
-        if self.broken == Some(Broken::IgnoresTickets) {
-            let constraints =
-                cib.root_element().descendants().filter(|element| element.name() == "rsc_ticket");
-            let constraints: Vec<NodeId> = constraints.map(|constraint| constraint.id()).collect();
-            constraints.into_iter().for_each(|constraint| cib.to_mut().remove(constraint));
+        let is_ignored: fn(&Element<'_>) -> bool = match self.broken {
+            Some(Broken::IgnoresTickets) => |element| element.name() == "rsc_ticket",
+            Some(Broken::IgnoresMaintenance) => |element| element.attr("name") == Some("maintenance-mode"),
+            _ => return cib,
+        };
+
+        let ignored = cib.root_element().descendants().filter(is_ignored);
+        let ignored: Vec<NodeId> = ignored.map(|element| element.id()).collect();
+        for element in ignored {
+            cib.to_mut().remove(element);
         }
         cib
     }
@@ -75,7 +82,7 @@ impl Cluster {
 
 /// Turns the notifications of this type into pseudo-actions, for which no agent is called.
 fn skip_notifications(graph: &mut Document, kind: &str) {
-    let is_meant = |action: &xml::Element<'_>| {
+    let is_meant = |action: &Element<'_>| {
         let kind_of = action.child("attributes").and_then(|meta| meta.attr("CRM_meta_notify_type"));
         action.name() == "rsc_op" && kind_of == Some(kind)
     };

@@ -61,6 +61,8 @@ pub(in crate::cluster) struct Judge {
     blocked: BTreeMap<String, (NodeId, u64)>,
     /// When maintenance mode was last switched on, in ms.
     pub maintenance_since_ms: Option<u64>,
+    /// The transitions that called an agent outside maintenance mode, by the uuid of their DC and their number.
+    managing: BTreeSet<(String, i32)>,
     /// Resources whose history was deleted on a node, and that have not been probed there since.
     refreshed: BTreeSet<(NodeId, String)>,
 }
@@ -146,6 +148,10 @@ fn transition_of(operation: &Operation) -> Option<i32> {
     TransitionKey::parse(&operation.transition_key).map(|key| key.transition)
 }
 
+fn origin_of(operation: &Operation) -> Option<(String, i32)> {
+    TransitionKey::parse(&operation.transition_key).map(|key| (key.uuid.into(), key.transition))
+}
+
 fn changes_resource(task: &Task) -> bool {
     activates(task) || matches!(task, Task::Stop | Task::Demote | Task::MigrateTo)
 }
@@ -195,11 +201,15 @@ impl Cluster {
         if changes_resource(task) {
             let objection = (self.repeats(judge, id, operation))
                 .or_else(|| self.is_being_fenced(judge, id, operation))
-                .or_else(|| self.is_blocked(judge, operation));
+                .or_else(|| self.is_blocked(judge, id, operation));
             if let Some(objection) = objection {
                 self.fail(format!("{task} of {resource} on {} {objection}", name(id)));
             }
         }
+        if let Some(judge) = self.judge.as_mut().filter(|judge| judge.maintenance_since_ms.is_none()) {
+            judge.managing.extend(origin_of(operation));
+        }
+
         // A refresh waits for a stop in flight. The start that follows in the same transition can overtake the deletion, and
         // leaves nothing to probe.
         let is_restart = *task == Task::Start && has_just_stopped;
@@ -256,7 +266,7 @@ impl Cluster {
         is_known.then(|| "begins while the node is being fenced".to_string())
     }
 
-    fn is_blocked(&self, judge: &Judge, operation: &Operation) -> Option<String> {
+    fn is_blocked(&self, judge: &Judge, id: NodeId, operation: &Operation) -> Option<String> {
         let is_old = |since_ms: u64| since_ms + IN_TRANSIT_MS < self.now_ms();
         if let Some((node, since_ms)) = judge.blocked.get(&operation.resource)
             && is_old(*since_ms)
@@ -264,6 +274,14 @@ impl Cluster {
         {
             return Some(format!("begins although it is blocked on {}", name(*node)));
         }
+
+        // As upstream, an action that was ordered before the maintenance stays in the queue of its node.
+        let last = judge.last.get(&(id, operation.resource.clone()));
+        let was_queued = last.is_some_and(|(_, ended)| *ended == self.ring.now);
+        if was_queued && judge.managing.contains(&origin_of(operation)?) {
+            return None;
+        }
+
         let dc = self.orderer(operation)?;
         let is_known =
             is_old(judge.maintenance_since_ms?) && is_old(self.ring.ring_since.get(&dc)?.0 / 1_000_000);

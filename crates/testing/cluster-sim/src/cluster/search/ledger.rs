@@ -83,6 +83,7 @@ impl Cluster {
                 ledger.coordinators.insert((executor, target), from);
             }
 
+            self.note_target(target);
             let life = self.hosts.get(&from).map_or(0, |host| host.life);
             self.judge(|judge| _ = judge.coordinators.insert(target, (from, life)));
         }
