@@ -290,6 +290,31 @@ fn an_unannounced_takeover_fails_the_old_connection() {
     assert_eq!(net.connections.each_ref().map(Connection::is_connected), [false, true]);
 }
 
+/// After an outage, TCP still delivers what was sent on the link that the cluster has given up.
+#[test]
+fn a_late_request_on_a_replaced_link_changes_nothing() {
+    let mut net = Net::connected();
+    net.execute(0, Task::Start, 0);
+    net.end_agent(0);
+
+    net.connections[0].forget(net.now_ms, 0, "web");
+    let delayed: Vec<Event> = std::iter::from_fn(|| net.connections[0].poll_output()).collect();
+    assert!(delayed.iter().any(|event| matches!(event, Event::Send { .. })));
+    // The remote host does not learn that the link has been given up.
+    net.connections[0] = Connection::new("far", LINKS / 2);
+    net.operate(1, Task::Start, 0);
+    net.execute(1, Task::Monitor, 5_000);
+    net.end_agent(0);
+
+    for event in delayed {
+        if let Event::Send { link, text } = event {
+            net.server.handle_message(net.now_ms, 0, link, &Document::parse(&text).unwrap());
+        }
+    }
+    net.wait(5_000);
+    assert!(net.has_run(), "the monitor has ended");
+}
+
 #[test]
 fn a_host_cannot_be_connected_under_two_names() {
     let mut net = Net::new(["far", "other"]);

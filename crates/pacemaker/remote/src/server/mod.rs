@@ -230,6 +230,12 @@ impl Server {
         let reply = match op {
             op::REGISTER => self.register(now_ms, link, root, call_id),
             _ if !known.is_registered => status(Some(PROTOCOL)),
+            // After an outage, a link that was given up still delivers its requests. They would undo those of its successor.
+            op::ADD_RESOURCE | op::REMOVE_RESOURCE | op::EXECUTE | op::CANCEL
+                if known.close_at_ms.is_some() =>
+            {
+                status(Some(BUSY))
+            }
             op::ADD_RESOURCE => status(arguments.and_then(|arguments| self.add_resource(wall_s, arguments))),
             op::REMOVE_RESOURCE => status(resource.map(|resource| self.remove_resource(wall_s, resource))),
             op::INFO => match resource.and_then(|id| self.resources.get_key_value(id)) {
