@@ -71,6 +71,28 @@ fn the_fencing_of_a_node_that_only_the_cib_knows_is_recorded() {
     }
 }
 
+/// As with Pacemaker, a backup that still lists a removed host does not get it fenced.
+#[test]
+fn a_removed_node_is_still_down_when_a_restored_configuration_lists_it() {
+    let listing = |node: &str| {
+        Document::parse(&format!("<cib><configuration><nodes>{node}</nodes></configuration></cib>")).unwrap()
+    };
+
+    for (restored_name, is_down) in [("retired", true), ("another", false)] {
+        let mut controller = Controller::new(Config::of_pair(1));
+        let before = listing("<node id='3' uname='retired'/>");
+        controller.handle_cib_change(&Env::at_rest(&before, 1), None, false);
+        controller.cx.account.note_clean_stop(NodeId(3), 1);
+
+        controller.handle_cib_change(&Env::at_rest(&listing(""), 2), None, false);
+        assert!(controller.cx.peers.get(NodeId(3)).is_none());
+
+        let restored = listing(&format!("<node id='3' uname='{restored_name}'/>"));
+        controller.handle_cib_change(&Env::at_rest(&restored, 3), None, false);
+        assert_eq!(controller.cx.account.evidence(NodeId(3)).is_some(), is_down, "{restored_name}");
+    }
+}
+
 #[test]
 fn a_node_joins_an_upstream_dc_again_after_the_late_result_of_its_own_fencing() {
     let cib = cib::empty_cib();

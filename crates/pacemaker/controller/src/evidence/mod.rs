@@ -15,6 +15,9 @@ pub(crate) use exchange::{Exchange, describe};
 use crate::fencing::has_fencing;
 use crate::membership::Node;
 
+/// How many removed nodes are remembered.
+const RETIRED_MAX: usize = 64;
+
 /// Proof that a node's resources may run elsewhere. Only this module can construct it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Evidence(Cause);
@@ -78,6 +81,8 @@ pub(crate) struct Account {
     entries: BTreeMap<Node, Entry>,
     /// Nodes whose entries were lost in a crash, together with this node's saved state.
     forgotten: BTreeSet<NodeId>,
+    /// Nodes that were down when they were removed from the cluster, with their names.
+    retired: BTreeMap<NodeId, (String, Evidence)>,
     /// The other nodes may not know all entries.
     has_news: bool,
 }
@@ -246,6 +251,28 @@ impl Account {
 
     pub fn forget(&mut self, node: impl Into<Node>) {
         self.has_news |= self.entries.remove(&node.into()).is_some();
+    }
+
+    /// A node is no longer part of the cluster. Its evidence is set aside, in case a backup of the configuration lists it again.
+    pub fn retire(&mut self, node: NodeId, name: &str) {
+        self.retired.remove(&node);
+        if let Some(evidence) = self.evidence(node) {
+            if self.retired.len() >= RETIRED_MAX {
+                self.retired.pop_first();
+            }
+            self.retired.insert(node, (name.to_string(), evidence));
+        }
+        self.forget(node);
+    }
+
+    /// The CIB lists a node. If it was removed earlier, `startup-fencing` must not reboot a host that now serves another purpose.
+    pub fn note_listed(&mut self, node: NodeId, name: &str, now_ms: u64) {
+        if let Some((former_name, evidence)) = self.retired.remove(&node)
+            && former_name.eq_ignore_ascii_case(name)
+            && !self.knows(node)
+        {
+            self.set(node, Standing::Down(evidence), now_ms);
+        }
     }
 
     /// Two entries have turned out to describe one host.

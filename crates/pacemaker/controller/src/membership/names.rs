@@ -25,6 +25,7 @@ pub(crate) fn follow(cx: &mut Context, env: &Env<'_>) {
             suggest(cx, *id, name);
         }
         cx.peers.note_listed(*id);
+        cx.account.note_listed(*id, name, env.now_ms);
     }
 
     let is_retired = |peer: &&Peer| {
@@ -35,8 +36,8 @@ pub(crate) fn follow(cx: &mut Context, env: &Env<'_>) {
     };
     let retired: Vec<NodeId> = cx.peers.all().filter(is_retired).map(|peer| peer.id).collect();
     for id in retired {
+        cx.account.retire(id, cx.peers.name(id));
         cx.peers.remove(id);
-        cx.account.forget(id);
     }
 }
 
