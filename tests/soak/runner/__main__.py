@@ -39,10 +39,12 @@ SELF_TESTS = (
 )
 STANDBY_SELF_TESTS = (
     ("0 0 fence active", 5, {Verdict.FENCED}),
+    ("0 3 sabotage active degraded", 5, {Verdict.DEGRADED}),
     ("0 8 fail active db monitor", 5, {Verdict.INTERRUPTED}),
     ("0 6 slow active app start 3; 0.2 2 crash active app", 5, {Verdict.UNSERVED}),
 )
-# Log messages that no sabotage can cause, and whether each is a panic. Upstream logs the second when its scheduler is killed.
+# Log messages that no sabotage can cause, and whether each is a panic. Upstream logs the second when a step kills its
+# scheduler.
 LOG_SELF_TESTS = (
     ("the scheduler failed on this configuration", True),
     ("Connection to the scheduler failed", False),
@@ -135,14 +137,21 @@ def self_test(run: Run) -> bool:
             print(f"the judge misreads this log message: {line}")
             return False
 
+    if not administration.notices_extra_fencing():
+        print("the judge of --administration misses a fencing")
+        return False
+
     noticed: set[Verdict] = set()
+    missed: set[Verdict] = set()
     for setup, tests in ((Setup(), SELF_TESTS), (Setup(spares_active_node=True), STANDBY_SELF_TESTS)):
         for text, patience_s, expected in tests:
             case = Run(run.program, setup, patience_s, run.logs / "self-test", keeps_failed_lab=False)
-            noticed |= expected & case.verdicts([parse(text)])
+            verdicts = case.verdicts([parse(text)])
+            noticed |= expected & verdicts
+            missed |= expected - verdicts
 
-    print(f"{len(noticed)}/{len(Verdict)} sabotages noticed")
-    return noticed == set(Verdict)
+    print(f"{len(noticed - missed)}/{len(Verdict)} sabotages noticed")
+    return noticed - missed == set(Verdict)
 
 
 @contextmanager

@@ -2,5 +2,6 @@
 
 from .plan import parse
 from .run import Run
+from .verdicts import notices_extra_fencing
 
-__all__ = ["Run", "parse"]
+__all__ = ["Run", "notices_extra_fencing", "parse"]

@@ -40,6 +40,7 @@ class Side:
             self._administrator.take(step)
         except ScenarioError as error:
             watch.error = str(error)
+        watch.unlisted = self._administrator.unlisted_members()
         self._stack.ledger.note(" ".join((watch.error or "at rest").split()))
         return watch
 

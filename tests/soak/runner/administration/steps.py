@@ -43,6 +43,11 @@ class Administrator:
         self._stack.settle()
         self._backups.append(self._stack.cib)
 
+    def unlisted_members(self) -> set[str]:
+        """The hosts of corosync.conf for which the CIB has no node."""
+        listed = {node.get("uname") for node in self._stack.cib.findall("configuration/nodes/node")}
+        return {host for host in self._names if not listed & {host, full_name(host)}}
+
     # Starting and stopping
 
     def setup(self, form: str, count: str) -> None:

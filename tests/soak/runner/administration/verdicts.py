@@ -2,7 +2,7 @@
 
 import time
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from .stack import Stack
@@ -32,6 +32,9 @@ class Effects:
     # When each service was last started, in seconds since the step began.
     started_s: dict[str, float]
     settings: set[str]
+    # Members that the CIB does not list. Upstream sometimes deletes an absent node that has no name in corosync.conf,
+    # and then starts its resources without the fencing that is due.
+    unlisted: set[str]
 
 
 class Watch:
@@ -39,6 +42,7 @@ class Watch:
 
     def __init__(self, stack: Stack) -> None:
         self.error: str | None = None
+        self.unlisted: set[str] = set()
         self._stack = stack
         self._fencings = stack.fencings()
         self._instances = stack.instances()
@@ -67,6 +71,7 @@ class Watch:
             instances=stack.instances(),
             started_s=started_s,
             settings={f"{one.get('name', one.get('id'))} {one.get('score', '')}".strip() for one in elements},
+            unlisted=self.unlisted,
         )
 
 
@@ -77,8 +82,8 @@ def judge(relevo: Effects, upstream: Effects) -> dict[Verdict, str]:
     if upstream.error:
         return verdicts
 
-    if more := relevo.fencings - upstream.fencings:
-        verdicts[Verdict.FENCED] = " ".join(more.elements())
+    if more := [host for host in relevo.fencings - upstream.fencings if host not in upstream.unlisted]:
+        verdicts[Verdict.FENCED] = " ".join(more)
     if interrupted := relevo.interrupted - upstream.interrupted:
         verdicts[Verdict.INTERRUPTED] = describe(interrupted)
     if complaint := lateness(relevo, upstream):
@@ -90,6 +95,13 @@ def judge(relevo: Effects, upstream: Effects) -> dict[Verdict, str]:
     elif lost := sorted(upstream.settings - relevo.settings):
         verdicts[Verdict.LOST] = f"{len(lost)} settings, such as {lost[0]}"
     return verdicts
+
+
+def notices_extra_fencing() -> bool:
+    """The self-test of the exception for a node that upstream has deleted: it excuses the fencing of no other node."""
+    upstream = Effects(None, [], Counter(), set(), set(), {}, set(), unlisted={"nodo3"})
+    relevo = replace(upstream, fencings=Counter(["nodo2", "nodo3"]), unlisted=set())
+    return judge(relevo, upstream) == {Verdict.FENCED: "nodo2"}
 
 
 def lateness(relevo: Effects, upstream: Effects) -> str | None:
@@ -107,6 +119,8 @@ def divergence(relevo: Effects, upstream: Effects) -> str | None:
     """Why further steps on these clusters could not be compared."""
     if upstream.error:
         return f"upstream failed: {upstream.error}"
+    if forgotten := upstream.unlisted & set(relevo.fencings - upstream.fencings):
+        return f"upstream has deleted {' '.join(sorted(forgotten))} from its CIB"
     if more := relevo.instances - upstream.instances:
         return f"only Relevo runs {describe(more)}"
     if relevo.settings != upstream.settings:

@@ -90,6 +90,11 @@ class StandbyJudge(Judge):
     def _play_faults(self, steps: Plan, roles: dict[str, str], outcome: Outcome) -> None:
         cluster = self._cluster
         active = ActiveNode(cluster, roles["active"])
+
+        def check() -> str | None:
+            self._start_nodes_after_late_fencing(outcome)
+            return health.any_defect(cluster)
+
         with requests(cluster, VIP, roles["active"]) as failure:
             self._apply(steps, roles, outcome)
             cluster.ledger.note("faults ended")
@@ -97,9 +102,7 @@ class StandbyJudge(Judge):
             # The standby's return belongs to the round, because it can do harm too.
             if not active.interruption():
                 services = ["db", *cluster.setup.exclusive_services]
-                defect, outcome.recovery_s = self._await(
-                    lambda: health.any_defect(cluster), services, STABLE_S, self._patience_s
-                )
+                defect, outcome.recovery_s = self._await(check, services, STABLE_S, self._patience_s)
                 outcome.add(Verdict.DEGRADED, defect)
 
         outcome.add(Verdict.FENCED, active.fencing())
