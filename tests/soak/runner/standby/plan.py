@@ -40,7 +40,7 @@ def disk_faults(setup: Setup) -> list[Choice]:
 
 def all_faults(setup: Setup) -> list[Choice]:
     ring = (setup.token_s, setup.detection_s, setup.detection_s, setup.primary_timeout_s)
-    outage = (*ring, setup.detection_s + PRIORITY_DELAY_S)
+    outage: tuple[float, ...] = (*ring, setup.detection_s + PRIORITY_DELAY_S)
     if setup.upstream_nodes and setup.has_fence_races:
         # Upstream's active node does not notice a split that ends at once, and its links take 2 s to return.
         outage = (setup.token_s - 1, setup.primary_timeout_s, setup.detection_s + PRIORITY_DELAY_S)
