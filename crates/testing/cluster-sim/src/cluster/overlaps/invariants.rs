@@ -149,7 +149,7 @@ fn transition_of(operation: &Operation) -> Option<i32> {
 }
 
 fn origin_of(operation: &Operation) -> Option<(String, i32)> {
-    TransitionKey::parse(&operation.transition_key).map(|key| (key.uuid.into(), key.transition))
+    TransitionKey::parse(&operation.transition_key).map(|key| (key.uuid, key.transition))
 }
 
 fn changes_resource(task: &Task) -> bool {
