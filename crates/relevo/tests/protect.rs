@@ -143,6 +143,26 @@ fn existing_devices_are_enabled_and_tested() {
 }
 
 #[test]
+fn a_fencing_test_passes_if_the_node_rejoins_between_two_checks() {
+    let Some(c) = cluster("protect-rejoin", 2) else { return };
+    c.shorten_detection();
+    c.ok("nodo1", "pcs constraint location CLUSTER_IP prefers nodo2.example.com");
+    c.ok("nodo1", "pcs stonith create power fence_lab --wait=30 && pcs property set stonith-enabled=true");
+    c.until("nodo2 has the address", |c| c.holders() == ["nodo2"]);
+
+    let test = "echo $$ >/run/test.pid; exec relevo protect --test nodo2.example.com --yes";
+    std::thread::scope(|scope| {
+        scope.spawn(|| says(&c, test, 0, &["nodo2.example.com left the cluster", "recovered: CLUSTER_IP"]));
+
+        // The command is suspended for as long as the node is away.
+        c.until("nodo2 is off", |c| c.holders() != ["nodo2"]);
+        c.ok("nodo1", "kill -STOP $(cat /run/test.pid)");
+        c.until("nodo2 is back", |c| c.holders() == ["nodo2"]);
+        c.ok("nodo1", "kill -CONT $(cat /run/test.pid)");
+    });
+}
+
+#[test]
 fn the_advised_fencing_delay_lets_the_active_node_survive_a_split() {
     const WARNING: &str = "No fencing delay is configured";
     if !test_support::has_tools(&["nft"]) {

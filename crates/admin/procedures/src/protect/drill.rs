@@ -25,7 +25,6 @@ reports! {
         Unprotected { reason: String } = Other("{reason}"),
         QuorumLoss { node: String } = Other("Without {node} the cluster would lose quorum and stop its resources"),
         Risk { node: String } = Other("{node} will be rebooted without a clean shutdown, and its resources will move."),
-        Survived { node: String } = Other("Fencing was reported as successful, but {node} is still a cluster member"),
     }
 }
 
@@ -149,7 +148,8 @@ pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
     }
     let settled = start.elapsed();
     watch(env);
-    let left = left.ok_or_else(|| Error::failed(DrillReport::Survived { node: node.clone() }))?;
+    // A node that reboots quickly can rejoin between two checks. The cluster removed it when fencing was confirmed.
+    let left = left.unwrap_or(fenced);
     let after = active(&env.load()?);
     let is_only_there = |id: &String| before.iter().all(|(other, on)| other != id || *on == node);
     let moved = before.iter().map(|(id, _)| id.clone()).filter(is_only_there);
