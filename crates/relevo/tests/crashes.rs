@@ -452,6 +452,24 @@ fn agents_on_a_hung_mount_time_out_and_block_nothing_else() {
 }
 
 #[test]
+fn corosync_returns_although_the_service_manager_ignores_the_first_request() {
+    // A service manager that has not yet seen Corosync exit considers it started.
+    const IGNORE_ONE_REQUEST: &str = "cd /run/relevo/bin && mv systemctl real && \
+        printf '#!/bin/sh\\nmv %s/real $0\\n' $PWD >systemctl && chmod 755 systemctl";
+    let Some(c) = cluster_with_agent("ignored", 1) else { return };
+    c.promote_database();
+    c.take("nodo1", "calls");
+
+    c.ok("nodo1", IGNORE_ONE_REQUEST);
+    c.crash("nodo1", "corosync");
+    c.settle();
+
+    assert!(!c.exists("nodo1", "relevo/bin/real"), "no request was ignored");
+    assert!(!c.has_logged("nodo1", "exit status 102"), "{}", c.state());
+    assert_eq!(c.take("nodo1", "calls"), [""; 0], "{}", c.state());
+}
+
+#[test]
 fn reconnecting_to_corosync_is_bounded_and_leaves_no_zombies() {
     let Some(c) = cluster_with_agent("reconnect", 1) else { return };
     for _ in 0..10 {

@@ -20,6 +20,9 @@ const RECONNECT_INTERVAL_MS: u64 = 20;
 /// kept reconnecting would never report a failed resource.
 const RECONNECTS_MAX: usize = 10;
 
+/// When the start of Corosync is requested a second time, in ms after the loss. The service manager ignores the first
+/// request if it has not yet seen Corosync exit.
+const SECOND_START_MS: u64 = 500;
 /// How long before the end of the wait the other members are checked, in ms. It leaves time for their hosts to answer.
 const CHECK_PEERS_BEFORE_MS: u64 = 400;
 
@@ -30,6 +33,7 @@ pub(crate) struct Reconnect {
     /// The exit status once all resources are stopped.
     exit: i32,
     may_reconnect: bool,
+    second_start_ms: Option<u64>,
     /// When to ask whether Corosync has exited on the other members too.
     check_peers_ms: Option<u64>,
     check: Option<PortCheck>,
@@ -37,7 +41,14 @@ pub(crate) struct Reconnect {
 
 impl Reconnect {
     fn never(exit: i32) -> Reconnect {
-        Reconnect { next_attempt_ms: None, exit, may_reconnect: false, check_peers_ms: None, check: None }
+        Reconnect {
+            next_attempt_ms: None,
+            exit,
+            may_reconnect: false,
+            second_start_ms: None,
+            check_peers_ms: None,
+            check: None,
+        }
     }
 
     pub fn poll_timeout(&self) -> Option<u64> {
@@ -80,6 +91,7 @@ impl Daemon {
             next_attempt_ms: Some(now_ms),
             exit: EXIT_DISCONNECTED,
             may_reconnect,
+            second_start_ms: may_reconnect.then_some(now_ms + SECOND_START_MS),
             check_peers_ms: Some(now_ms + COROSYNC_WAIT_MS - CHECK_PEERS_BEFORE_MS),
             check: None,
         });
@@ -113,6 +125,9 @@ impl Daemon {
         orphan.next_attempt_ms = Some(now_ms + RECONNECT_INTERVAL_MS);
         let may_reconnect = orphan.may_reconnect;
 
+        if orphan.second_start_ms.take_if(|at_ms| *at_ms <= now_ms).is_some() {
+            start_corosync();
+        }
         if orphan.check_peers_ms.take_if(|at_ms| *at_ms <= now_ms).is_some() {
             let others = self.pacemaker.controller().peers().filter(|peer| peer.id != self.identity.id);
             orphan.check = self.peer_ports.check(others.filter(|peer| peer.is_member()).map(|peer| peer.id));
