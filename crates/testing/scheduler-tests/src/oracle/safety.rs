@@ -125,8 +125,10 @@ fn has_left(config: &Configuration<'_>, answer: &Answer, action: &Action, node: 
         .instances
         .iter()
         .any(|one| one.resource == resource && one.node == node && !one.is_healthy);
+    // The status shows an instance as healthy if its node is still online when it is fenced.
+    let is_fenced = answer.graph.actions.values().any(|other| other.is("fence", "", node));
     !needs_fencing(config, resource)
-        && is_lost
+        && (is_lost || is_fenced)
         && !answer.graph.actions.values().any(|other| other.is("stop", resource, node))
 }
 

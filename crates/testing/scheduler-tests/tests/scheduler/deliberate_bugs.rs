@@ -204,6 +204,19 @@ fn unsafe_starts_and_promotions_are_found() {
 }
 
 #[test]
+fn only_a_resource_that_does_not_require_fencing_may_start_before_its_online_node_is_fenced() {
+    let mut events = Events::default();
+    events.injections.op_inject.push("b_stop_0@n1=1".to_string());
+    let failed_stop = Document::clone(&Builtin.run(&running(), &events).expect("an answer").input);
+    let text = "'start a on n2' can run";
+    assert_found(&failed_stop, Bug::Omits("//trigger"), Demand::Copies, text);
+
+    let requires_quorum = |cib| with_meta_attribute(cib, "a", "requires", "quorum");
+    assert_eq!(verdict(&requires_quorum(failed_stop), &Builtin).violations, [].into());
+    assert_found(&requires_quorum(with(&running(), BAN)), Bug::Omits("//trigger"), Demand::Copies, text);
+}
+
+#[test]
 fn a_wrong_node_and_a_wrong_score_are_found() {
     for text in ["highest score", "is not 500"] {
         assert_found(&with(&new_cluster(), PREFERENCE), OVERLOOKS_X, Demand::Node, text);
@@ -297,14 +310,18 @@ fn a_missing_and_a_needless_fencing_are_found() {
     assert_found(&running(), Bug::Misreads("in_ccm=\"true", "in_ccm=\"false"), Demand::Fencing, "+ fence");
 }
 
-fn unmanaged(mut cib: Document, id: &str) -> Document {
+fn with_meta_attribute(mut cib: Document, id: &str, name: &str, value: &str) -> Document {
     let meta = cib.append_with(
         select(&cib, &format!("//resources/*[@id='{id}']"))[0],
         "meta_attributes",
         &[("id", "m")],
     );
-    cib.append_with(meta, "nvpair", &[("id", "p"), ("name", "is-managed"), ("value", "false")]);
+    cib.append_with(meta, "nvpair", &[("id", "p"), ("name", name), ("value", value)]);
     cib
+}
+
+fn unmanaged(cib: Document, id: &str) -> Document {
+    with_meta_attribute(cib, id, "is-managed", "false")
 }
 
 /// The violations of a demand if the reference has a bug, one on each line.
