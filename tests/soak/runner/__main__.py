@@ -141,6 +141,10 @@ def self_test(run: Run) -> bool:
         print("the judge of --administration misses a fencing")
         return False
 
+    if not administration.notices_extra_interruption():
+        print("the judge of --administration misses an interruption")
+        return False
+
     noticed: set[Verdict] = set()
     missed: set[Verdict] = set()
     for setup, tests in ((Setup(), SELF_TESTS), (Setup(spares_active_node=True), STANDBY_SELF_TESTS)):

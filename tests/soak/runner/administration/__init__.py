@@ -2,6 +2,6 @@
 
 from .plan import parse
 from .run import Run
-from .verdicts import notices_extra_fencing
+from .verdicts import notices_extra_fencing, notices_extra_interruption
 
-__all__ = ["Run", "notices_extra_fencing", "parse"]
+__all__ = ["Run", "notices_extra_fencing", "notices_extra_interruption", "parse"]

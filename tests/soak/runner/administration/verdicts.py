@@ -84,7 +84,9 @@ def judge(relevo: Effects, upstream: Effects) -> dict[Verdict, str]:
 
     if more := [host for host in relevo.fencings - upstream.fencings if host not in upstream.unlisted]:
         verdicts[Verdict.FENCED] = " ".join(more)
-    if interrupted := relevo.interrupted - upstream.interrupted:
+    # A node that is cut off may or may not stop its services before the fencing ends them, on either stack.
+    spared = {(service, host) for service, host in relevo.interrupted if host not in upstream.fencings}
+    if interrupted := spared - upstream.interrupted:
         verdicts[Verdict.INTERRUPTED] = describe(interrupted)
     if complaint := lateness(relevo, upstream):
         verdicts[Verdict.LATER] = complaint
@@ -102,6 +104,13 @@ def notices_extra_fencing() -> bool:
     upstream = Effects(None, [], Counter(), set(), set(), {}, set(), unlisted={"nodo3"})
     relevo = replace(upstream, fencings=Counter(["nodo2", "nodo3"]), unlisted=set())
     return judge(relevo, upstream) == {Verdict.FENCED: "nodo2"}
+
+
+def notices_extra_interruption() -> bool:
+    """The self-test of the exception for a host that upstream has fenced: it excuses no stop on another host."""
+    upstream = Effects(None, [], Counter(["nodo3"]), set(), set(), {}, set(), set())
+    relevo = replace(upstream, interrupted={("app", "nodo2"), ("primary", "nodo3")})
+    return judge(relevo, upstream) == {Verdict.INTERRUPTED: "app on nodo2"}
 
 
 def lateness(relevo: Effects, upstream: Effects) -> str | None:
