@@ -7,7 +7,7 @@ Where it can, a predicate has the reference confirm its explanation on a changed
 
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 from .cluster import Cluster
@@ -23,6 +23,7 @@ class Comparison:
     start: Cluster
     ours: Run
     reference: Run
+    our_scheduler: Scheduler
     reference_scheduler: Scheduler
 
     @cached_property
@@ -41,6 +42,12 @@ class Comparison:
     def only_nodes_differ(self) -> bool:
         own = sorted((resource, role) for resource, role, _ in self.only_ours)
         return own == sorted((resource, role) for resource, role, _ in self.only_reference)
+
+    def we_only_leave_alone(self) -> bool:
+        """Whether the whole difference is that the reference has moved or stopped what we have left in place."""
+        own = Counter((resource, role) for resource, role, _ in self.only_ours)
+        theirs = Counter((resource, role) for resource, role, _ in self.only_reference)
+        return theirs <= own and set(self.only_ours) <= set(services(self.start))
 
     def reference_rests_in(self, cluster: Cluster) -> bool:
         return not changes(self.reference_scheduler.plan(cluster.xml()))
@@ -105,7 +112,10 @@ def is_stalled_stop(case: Comparison) -> bool:
         for action in case.reference.stalled
         if action.task == "stop"
     }
-    return not case.only_ours and all((resource, node) in stalled for resource, _, node in case.only_reference)
+    # Nobody can use or stop what a crashed node last ran.
+    reachable = [node for _, _, node in case.only_ours if node not in cluster.nodes_that_are("lost")]
+    are_stalled = [(resource, node) in stalled for resource, _, node in case.only_reference]
+    return not reachable and bool(are_stalled) and all(are_stalled)
 
 
 def is_held_by_ordering(case: Comparison) -> bool:
@@ -124,7 +134,7 @@ def is_failure_of_needless_action(case: Comparison) -> bool:
     if spared.faults == case.start.faults:
         return False
 
-    other = Comparison(spared, case.ours, settle(case.reference_scheduler, spared), case.reference_scheduler)
+    other = replace(case, start=spared, reference=settle(case.reference_scheduler, spared))
     return not (other.only_ours or other.only_reference) or documented_difference(other) is not None
 
 
@@ -181,7 +191,9 @@ def is_ban_of_immobile_dependent(case: Comparison) -> bool:
 
     cluster.overrides |= {(name, "target-role"): "Stopped" for name in stopped}
     related = colocated_with(cluster, immobile | {architecture.top(name).name for name in stopped})
-    return case.only_nodes_differ() and case.differing_tops() <= related and case.reference_rests_in(cluster)
+    # The move of the primary can also stop the running members of the dependent's group.
+    is_only_the_move = case.only_nodes_differ() or case.we_only_leave_alone()
+    return is_only_the_move and case.differing_tops() <= related and case.reference_rests_in(cluster)
 
 
 def is_dependent_of_unpromoted_role(case: Comparison) -> bool:
@@ -232,11 +244,24 @@ def costs_of_held_promotion(case: Comparison) -> set[str]:
     return set()
 
 
+def unused_promotions(cluster: Cluster) -> set[str]:
+    """The promoted resources that have dependents, none of which runs."""
+    running = {cluster.architecture.top(resource).name for resource, _, _ in services(cluster)}
+    unused = set()
+    for resource, role, _ in services(cluster):
+        clone = cluster.architecture.top(resource).name
+        related = colocated_with(cluster, {clone}) - {clone}
+        if role == "Promoted" and related and not related & running:
+            unused.add(resource)
+    return unused
+
+
 def costs_of_completed_failover(case: Comparison) -> set[str]:
     """The reference gives up a failover for the bans or failures of a dependent that stays stopped under both.
 
     We must run more than the reference, which must confirm each of our plans once those dependents are disabled.
-    Only the stops and demotions that the reference has itself planned in this case are explained.
+    Only the stops and demotions that the reference has itself planned in this case are explained, and the demotion
+    of a clone that it leaves without any running dependent.
     """
     ours = case.ours.cluster
     own = Counter((resource, role) for resource, role, _ in offers(ours))
@@ -257,12 +282,14 @@ def costs_of_completed_failover(case: Comparison) -> set[str]:
 
     if not all(is_confirmed(cib, plan) for cib, plan in case.ours.plans.items()):
         return set()
-    return {
+
+    planned = {
         f"{action.task} {action.place.resource}"
         for plan in case.reference.plans.values()
         for action in plan.values()
         if is_change(action) and action.task in ("stop", "demote")
     }
+    return planned | {f"demote {resource}" for resource in unused_promotions(case.reference.cluster)}
 
 
 # The README leads from each name to the row in the manual that documents the difference.

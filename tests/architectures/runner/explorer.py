@@ -47,7 +47,7 @@ class Explorer:
             identity = hash((is_ordinary(events), *reference.plans, *start.faults.items()))
             if is_judged and identity not in self.seen:
                 self.seen.add(identity)
-                case = Comparison(start, settle(self.ours, start), reference, self.reference)
+                case = Comparison(start, settle(self.ours, start), reference, self.ours, self.reference)
                 self.record(cluster, events, *compare(case))
                 return case.ours if self.is_ours_leading else reference
             return settle(self.ours, start) if self.is_ours_leading else reference

@@ -16,7 +16,7 @@ from .cluster import Cluster
 from .description import CLUSTERS, Architecture
 from .explorer import Explorer
 from .tally import Tally
-from .transitions import Graph, Scheduler
+from .transitions import Graph, Scheduler, settle
 from .verdicts import Verdict
 
 
@@ -46,16 +46,16 @@ class Impatient(Scheduler):
         return {key: replace(action, inputs=action.inputs - fencings) for key, action in graph.items()}
 
 
-def compared(ours: Scheduler, reference: Scheduler, name: str, event: str) -> Tally:
-    """The verdicts on one event that follows a start under the reference."""
+def compared(ours: Scheduler, reference: Scheduler, name: str, events: str) -> Tally:
+    """The verdict on the last of some events. The reference handles the first start and the other events."""
+    *earlier, last = events.split("; ")
     explorer = Explorer(ours, reference)
-    with contextlib.redirect_stdout(io.StringIO()):
-        started = explorer.judge(Cluster(Architecture(CLUSTERS / f"{name}.arch")), ["start"])
-        assert started, f"{name} does not start"
+    cluster = Cluster(Architecture(CLUSTERS / f"{name}.arch"))
+    for event in ["start", *earlier]:
+        cluster = settle(reference, explorer.advance(cluster, event)).cluster
 
-        # A mutant must fail for the event, and not only for the first start.
-        explorer.tally = Tally()
-        explorer.judge(started.cluster, [event])
+    with contextlib.redirect_stdout(io.StringIO()):
+        explorer.judge(cluster, [*earlier, last])
     return explorer.tally
 
 
@@ -85,6 +85,10 @@ class MutantTest(unittest.TestCase):
             ("drbd-web", "ban drbd-clone n1"),
         ]
         self.assert_fails('<rsc_location [^>]*score="-INFINITY" node=.*', cases)
+
+    def test_bans_beside_a_dependent_that_cannot_run(self) -> None:
+        events = "ban logs-clone n2; kill mysql n1 + start fails mysql n1; ban data-clone n1"
+        self.assert_fails('<rsc_location [^>]*rsc="data-clone" score="-INFINITY".*', [("drbd-two-volumes", events)])
 
     def test_moves(self) -> None:
         cases = [("volume-one-way", "move vg n2"), ("job-archive-first", "move vip n2")]
@@ -164,6 +168,33 @@ class CostlyDifferenceTest(unittest.TestCase):
         parameter = '<instance_attributes id="new"><nvpair id="new-0" name="revision" value="2"/></instance_attributes>'
         restless = Mutant(intact, after_failover, rf"\g<0>{parameter}")
         self.assertEqual(self.verdict(restless, reference, *case), Verdict.HARMFUL)
+
+    def test_only_an_unused_promotion_may_move_unless_the_reference_plans_that(self) -> None:
+        intact = MutantTest.intact
+        after_failures = r"<constraints>(?=[\s\S]*fail-count-vip)(?=[\s\S]*fail-count-block)"
+        case = ("iscsi-portblock", "uninstall vip n1; uninstall block n2")
+        # Like Pacemaker, this reference leaves the whole group down.
+        reference = Mutant(intact, after_failures, f"<constraints>{ban('block', 'n1')}")
+        self.assertEqual(self.verdict(intact, reference, *case), Verdict.DOCUMENTED)
+
+        # This one keeps a dependent running, which the failover would interrupt.
+        after_failures = r"<constraints>(?=[\s\S]*fail-count-backup)(?=[\s\S]*fail-count-apache)"
+        case = ("services-on-one-mount", "misconfigure backup n1; uninstall apache n1")
+        reference = Mutant(intact, after_failures, f"<constraints>{ban('apache', 'n2')}")
+        self.assertEqual(self.verdict(intact, reference, *case), Verdict.HARMFUL)
+
+    def test_a_fault_that_only_we_meet_is_skipped_only_after_a_harmless_action(self) -> None:
+        intact = MutantTest.intact
+        # Like Pacemaker, this reference leaves the address running while the database recovers.
+        reference = Mutant(intact, r"<rsc_(colocation|order) .*(?=[\s\S]*fail-count-pg)", "")
+        case = ("postgresql-paf", "kill pg n1 + start crashes vip n1")
+        self.assertEqual(self.verdict(intact, reference, *case), Verdict.SKIPPED)
+
+        # This scheduler restarts an address that works.
+        parameter = '<instance_attributes id="new"><nvpair id="new-0" name="revision" value="2"/></instance_attributes>'
+        restless = Mutant(intact, '<primitive id="vip"[^>]*>', rf"\g<0>{parameter}")
+        case = ("lvm-web", "refresh n1 + start crashes vip n2")
+        self.assertEqual(self.verdict(restless, intact, *case), Verdict.HARMFUL)
 
     def test_no_gain_makes_up_for_a_needless_demotion(self) -> None:
         intact = MutantTest.intact

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from enum import StrEnum, auto
 from functools import cache
 from typing import NamedTuple
@@ -9,7 +10,7 @@ from typing import NamedTuple
 from .cluster import Cluster
 from .differences import Comparison, costly_difference, documented_difference
 from .services import broken_colocations, describe, family, services, wanted_offers
-from .transitions import Graph, Run, is_change
+from .transitions import Graph, Run, is_change, settle
 
 COSTS_SHOWN = 8
 NOTIFIED_NODES = [
@@ -138,6 +139,18 @@ def further_costs(ours: Run, reference: Run) -> Costs:
     return further
 
 
+def meets_fault_alone(case: Comparison) -> bool:
+    """Whether a fault hits an action that only we perform, and that costs nothing when it succeeds."""
+    performed = {(action.task, action.place) for action in case.reference.changes}
+    spared = case.start.copy()
+    spared.faults = {key: fault for key, fault in spared.faults.items() if key in performed}
+    if spared.faults == case.start.faults:
+        return False
+
+    other = replace(case, start=spared, ours=settle(case.our_scheduler, spared))
+    return compare(other)[0] == Verdict.EQUAL
+
+
 def compare(case: Comparison) -> tuple[Verdict, str]:
     """The verdict on our run, with its details. No gain makes up for a further cost."""
     further = further_costs(case.ours, case.reference)
@@ -152,6 +165,8 @@ def compare(case: Comparison) -> tuple[Verdict, str]:
         return Verdict.UNSAFE, details
     if further.is_harmful() and (difference := costly_difference(case, set().union(*further))):
         return Verdict.DOCUMENTED, f"{details} ({difference})"
+    if further.is_harmful() and meets_fault_alone(case):
+        return Verdict.SKIPPED, f"{details} (the reference does not meet the fault)"
     if further.is_harmful():
         return Verdict.HARMFUL, details
     if not case.only_ours and not case.only_reference:
