@@ -435,7 +435,8 @@ fn add_promotion_limit(
 }
 
 /// Neither side of a mandatory anti-colocation takes its role on a node where the other cannot give up its own. As with
-/// Pacemaker, an unmanaged dependent does not prevent the failover of its primary.
+/// Pacemaker, an unmanaged dependent does not prevent the failover of its primary. Neither do the unmanaged members of a
+/// group whose first member is absent: placement does not avoid that node, so the newcomer would run nowhere.
 fn add_separation(
     state: &ClusterState,
     outline: &Outline,
@@ -449,7 +450,15 @@ fn add_separation(
                 continue;
             };
             let is_there = |part: &ResourceIdx| state.resource_state(*part).active_on.contains(&goal.node);
-            let counts = |part: &ResourceIdx| occupant == prerequisite || !is_released(state, *part);
+            let is_remnant = |part: &ResourceIdx| {
+                state
+                    .config
+                    .group_of(*part)
+                    .is_some_and(|group| !is_there(&state.resource(group).children[0]))
+            };
+            let counts = |part: &ResourceIdx| {
+                !is_released(state, *part) || (occupant == prerequisite && !is_remnant(part))
+            };
             for part in state.config.primitives(occupant.resource).filter(is_there).filter(counts) {
                 let departure = occupant.phase.inverse().of(part);
                 rules.all(&[departure], arrival, Obstacle::Awaits(departure));

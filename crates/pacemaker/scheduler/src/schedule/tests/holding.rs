@@ -270,6 +270,21 @@ fn an_unmanaged_dependent_that_avoids_a_primary_does_not_prevent_its_failover() 
     }
 }
 
+/// Pacemaker 3.0 makes the same move.
+#[test]
+fn the_unmanaged_rest_of_a_group_does_not_leave_a_resource_that_avoids_it_stopped() {
+    let example = Example::default()
+        .primitive("ip", "is-managed=false")
+        .primitive("db", "is-managed=false")
+        .started("db", 1, 0)
+        .grouped("stack")
+        .primitive("web", "")
+        .started("web", 2, 0)
+        .ban("web", "n2")
+        .colocate_with("web", "stack", "score='-INFINITY'");
+    assert_sequence(&example.schedule(), &["web_stop_0 n2", "web_start_0 n1"]);
+}
+
 /// Pacemaker decides in the same way.
 #[test]
 fn a_start_waits_for_the_stop_of_an_unmanaged_resource_only_if_the_ordering_is_asymmetrical() {
