@@ -31,7 +31,7 @@ enum Departure {
 }
 
 /// The failed monitors of a resource, without a stable period between them.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Series {
     count: usize,
     last_ms: i64,
@@ -40,6 +40,9 @@ struct Series {
     /// The node and the reason of the last failure. The keeper of an earlier release records neither.
     #[serde(default)]
     last_failure: Option<(String, String)>,
+    /// The nodes on which nothing has shown or changed its state since its monitor failed.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    unrecovered: BTreeSet<String>,
 }
 
 /// The same for the check of an address on one node. Each of these failures has interrupted the address.
@@ -124,6 +127,7 @@ impl Facts {
     pub fn note(&mut self, entry: &Entry) {
         self.fencings.note(entry);
         self.note_stop(&entry.event);
+        self.note_recovery(&entry.event);
         match &entry.event {
             Event::Lost { node, resources, .. } => {
                 self.departures.insert(node.clone(), Departure::Lost);
@@ -155,8 +159,9 @@ impl Facts {
             Event::Operation { resource, operation, node, took_ms, failure: Some(reason), .. }
                 if operation == "monitor" =>
             {
-                let Series { crashes, last_failure, .. } =
+                let Series { crashes, last_failure, unrecovered, .. } =
                     self.count_failure(primitive_id(resource), entry.at_ms);
+                unrecovered.insert(node.clone());
                 *last_failure = Some((node.clone(), reason.clone()));
                 if let Some(interval_ms) = entry.event.since_last_monitor_ms() {
                     // Several monitors may report one crash, so only the first after a start counts.
@@ -219,13 +224,37 @@ impl Facts {
         }
     }
 
+    fn note_recovery(&mut self, event: &Event) {
+        match event {
+            Event::Operation { operation, .. } if operation == "monitor" || operation == "notify" => {}
+            Event::Operation { resource, node, .. }
+            | Event::Found { resource, node, .. }
+            | Event::Cleared { resource, node } => {
+                if let Some(series) = self.failures.get_mut(primitive_id(resource)) {
+                    series.unrecovered.remove(node);
+                }
+            }
+            Event::Joined { node } => {
+                for series in self.failures.values_mut() {
+                    series.unrecovered.remove(node);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The nodes on which the last that is known of a resource is a failed monitor.
+    pub(crate) fn unrecovered(&self, resource: &str) -> impl Iterator<Item = &String> {
+        self.failures.get(resource).into_iter().flat_map(|series| &series.unrecovered)
+    }
+
     #[must_use]
     pub fn failed_stop(&self, node: &str) -> Option<&FailedStop> {
         self.failed_stops.get(node)
     }
 
     fn count_failure(&mut self, resource: &str, at_ms: i64) -> &mut Series {
-        let first = Series { count: 1, last_ms: at_ms, crashes: Crashes::default(), last_failure: None };
+        let first = Series { count: 1, last_ms: at_ms, ..Series::default() };
         let series = self.failures.entry(resource.into()).or_insert(first);
         if at_ms.saturating_sub(series.last_ms) >= SIMULTANEOUS_MS {
             series.count = series.count.saturating_add(1);
@@ -278,6 +307,15 @@ impl Facts {
         });
 
         self.promotion_failures.retain(|id, _| health.is_unsettled(id));
+
+        // With `on-fail=ignore`, no recovery is due.
+        for problem in health.problems.iter().chain(&health.accepted) {
+            if problem.reason == Reason::FailureIgnored
+                && let Some(series) = problem.resource.as_ref().and_then(|id| self.failures.get_mut(id))
+            {
+                series.unrecovered.clear();
+            }
+        }
 
         // A cleanup says that the cause has been repaired, so the count starts anew. It also does when the flapping has ended.
         self.failures.retain(|id, series| {

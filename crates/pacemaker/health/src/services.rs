@@ -22,6 +22,8 @@ struct Service<'a> {
     id: &'a str,
     /// Never empty.
     instances: Vec<ResourceIdx>,
+    /// The nodes on which it counts as active only because the failure of its monitor has expired.
+    unverified: Vec<NodeIdx>,
 }
 
 /// The containers of a bundle are one service with the bundle's id.
@@ -37,7 +39,7 @@ fn all(state: &ClusterState) -> impl Iterator<Item = Service<'_>> {
             instances.entry(resource.configured_id()).or_default().push(*instance);
         }
     }
-    instances.into_iter().map(move |(id, instances)| Service { state, id, instances })
+    instances.into_iter().map(move |(id, instances)| Service { state, id, instances, unverified: Vec::new() })
 }
 
 pub(crate) fn duplicates(state: &ClusterState) -> Vec<Problem> {
@@ -63,7 +65,8 @@ impl Service<'_> {
         };
         let is_up =
             move |node: &NodeIdx| self.state.node_state(*node).is_online_and_clean() && !is_changing(*node);
-        own.active_on.iter().copied().filter(is_up).filter(|_| !own.failed)
+        let is_working = |node: &NodeIdx| !own.failed && !self.unverified.contains(node);
+        own.active_on.iter().copied().filter(is_up).filter(is_working)
     }
 
     fn working(&self) -> Vec<NodeIdx> {
@@ -131,8 +134,10 @@ impl Service<'_> {
     fn doubtful_node(&self, role: Role) -> Option<NodeIdx> {
         let states = self.instances.iter().map(|instance| self.state.resource_state(*instance));
         states.filter(|own| own.role >= role).find_map(|own| {
-            let is_doubtful =
-                |node: &NodeIdx| own.blocked.is_some() || !self.state.node_state(*node).is_online_and_clean();
+            let is_doubtful = |node: &NodeIdx| {
+                let is_in_reach = self.state.node_state(*node).is_online_and_clean();
+                own.blocked.is_some() || !is_in_reach || self.unverified.contains(node)
+            };
             own.active_on.iter().copied().find(is_doubtful)
         })
     }
@@ -221,7 +226,8 @@ pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, he
     let assessment = Assessment::new(schedule, facts, trials);
     let is_absence_silenced = crate::nodes::is_absence_silenced(state, facts, &health.silenced);
 
-    for service in all(state) {
+    for mut service in all(state) {
+        service.unverified = assessment.unverified_nodes(&service);
         let mut problems = assessment.problems(&service);
         health.primitives.insert(service.id.into(), assessment.describe(&service, &problems));
         let is_implied = |it: &Problem| is_absence_silenced && crate::nodes::follows_from_absence(it);
@@ -292,6 +298,15 @@ impl<'a, 't> Assessment<'a, 't> {
                 .map(|it| (state.resource(it.resource).configured_id().as_str(), it))
                 .collect(),
         }
+    }
+
+    /// A `failure-timeout` can erase a failure before the recovery has begun, which says nothing about the service.
+    fn unverified_nodes(&self, service: &Service<'_>) -> Vec<NodeIdx> {
+        let can_expire = self.state.resource_state(service.first()).failure_timeout_ms > 0;
+        if !can_expire || self.failures.contains_key(service.id) {
+            return Vec::new();
+        }
+        self.facts.unrecovered(service.id).filter_map(|name| self.state.config.node_named(name)).collect()
     }
 
     fn problems(&self, service: &Service<'_>) -> Vec<Problem> {
@@ -407,6 +422,9 @@ impl<'a, 't> Assessment<'a, 't> {
         if let Some(node) = service.doubtful_node(role) {
             let problem = if service.has_failed() {
                 self.fault(service, Level::Unknown, Reason::Unconfirmed)
+            } else if service.unverified.contains(&node) {
+                let detail = "its failure has expired, but no monitor has passed since";
+                Problem { detail: Some(detail.into()), ..unconfirmed }
             } else {
                 unconfirmed
             };

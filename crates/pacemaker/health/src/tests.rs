@@ -360,3 +360,42 @@ fn nothing_fails_over_while_fencing_would_fail() {
     facts.fencing_gap = Some("f is disabled".into());
     assert_eq!(Health::of(&schedule, &facts).primitives["a"].failover, Failover::Nowhere);
 }
+
+fn result_on_n1(operation: &str, failure: Option<&str>) -> Entry {
+    let event = Event::Operation {
+        resource: "a".into(),
+        operation: operation.into(),
+        node: "n1".into(),
+        took_ms: 0,
+        failure: failure.map(str::to_string),
+        is_address: false,
+        active: None,
+        interval_ms: None,
+    };
+    Entry::new(0, event)
+}
+
+#[test]
+fn a_failure_that_expires_is_no_recovery() {
+    let timeout =
+        "<meta_attributes id='m'><nvpair id='t' name='failure-timeout' value='30'/></meta_attributes>";
+    // The cluster has erased the expired failure, and the start is the one from before it.
+    let expired = cib(&primitive("a", timeout), "", ["a:start:0", ""]);
+    let failure = result_on_n1("monitor", Some("timed out"));
+
+    let unverified = health(&expired, &[failure.clone(), result_on_n1("notify", None)]);
+    assert_eq!(unverified.services["a"], Level::Unknown);
+    assert!(unverified.primitives["a"].place.nodes.is_empty());
+
+    for recovery in [
+        result_on_n1("start", None),
+        Entry::new(0, Event::Found { resource: "a".into(), node: "n1".into(), promoted: false }),
+        Entry::new(0, Event::Cleared { resource: "a".into(), node: "n1".into() }),
+        Entry::new(0, Event::Joined { node: "n1".into() }),
+    ] {
+        assert_eq!(health(&expired, &[failure.clone(), recovery]).services["a"], Level::Ok);
+    }
+
+    let elsewhere = cib(&primitive("a", timeout), "", ["", "a:start:0"]);
+    assert_eq!(health(&elsewhere, &[failure]).services["a"], Level::Ok);
+}
