@@ -196,6 +196,22 @@ def is_ban_of_immobile_dependent(case: Comparison) -> bool:
     return is_only_the_move and case.differing_tops() <= related and case.reference_rests_in(cluster)
 
 
+def is_move_for_immobile_dependents(case: Comparison) -> bool:
+    """We leave a primary in place whose dependents are all unmanaged or stopped. So does the reference without them."""
+    cluster = case.ours.cluster.copy()
+    architecture = cluster.architecture
+    tops = case.differing_tops()
+    others = colocated_with(cluster, tops) - tops
+    running = {architecture.top(resource).name for resource, _, _ in services(cluster)}
+    if not others or any(top in running and not cluster.is_unmanaged(top) for top in others):
+        return False
+
+    cluster.architecture = architecture.without(colocations(cluster))
+    for top in others - running:
+        cluster.overrides |= {(name, "target-role"): "Stopped" for name in architecture.primitives(top)}
+    return case.only_nodes_differ() and case.we_only_leave_alone() and case.reference_rests_in(cluster)
+
+
 def is_dependent_of_unpromoted_role(case: Comparison) -> bool:
     """The reference promotes the instance on the node that a dependent of the unpromoted role prefers."""
     cluster = case.ours.cluster.copy()
@@ -292,6 +308,19 @@ def costs_of_completed_failover(case: Comparison) -> set[str]:
     return planned | {f"demote {resource}" for resource in unused_promotions(case.reference.cluster)}
 
 
+def costs_of_kept_capacity(case: Comparison) -> set[str]:
+    """The reference stops running resources, and gives their capacity to as many others. It accepts our result too."""
+    stopped = {(action.place.resource, action.place.node) for action in case.reference.changes if action.task == "stop"}
+    interrupted = {(action.place.resource, action.place.node) for action in case.ours.changes if action.task == "stop"}
+    kept = {(resource, node) for resource, _, node in case.only_ours}
+    is_exchange = sorted(node for _, node in kept) == sorted(node for _, _, node in case.only_reference)
+
+    has_strategy = "placement-strategy" in case.start.architecture.options
+    if has_strategy and is_exchange and kept <= stopped - interrupted and case.reference_rests_in(case.ours.cluster):
+        return {f"{resource} is not started" for resource, _, _ in case.only_reference}
+    return set()
+
+
 # The README leads from each name to the row in the manual that documents the difference.
 DIFFERENCES: dict[str, Callable[[Comparison], bool]] = {
     "forfeit": is_forfeit,
@@ -302,6 +331,7 @@ DIFFERENCES: dict[str, Callable[[Comparison], bool]] = {
     "needless action": is_failure_of_needless_action,
     "timing": is_timing,
     "immobile dependent": is_ban_of_immobile_dependent,
+    "immobile dependents": is_move_for_immobile_dependents,
     "dependent of the unpromoted role": is_dependent_of_unpromoted_role,
     "load": is_choice_by_load,
 }
@@ -309,6 +339,7 @@ DIFFERENCES: dict[str, Callable[[Comparison], bool]] = {
 COSTLY_DIFFERENCES: dict[str, Callable[[Comparison], set[str]]] = {
     "held promotion": costs_of_held_promotion,
     "completed failover": costs_of_completed_failover,
+    "kept capacity": costs_of_kept_capacity,
 }
 
 

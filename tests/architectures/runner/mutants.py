@@ -90,6 +90,13 @@ class MutantTest(unittest.TestCase):
         events = "ban logs-clone n2; kill mysql n1 + start fails mysql n1; ban data-clone n1"
         self.assert_fails('<rsc_location [^>]*rsc="data-clone" score="-INFINITY".*', [("drbd-two-volumes", events)])
 
+    def test_bans_of_a_primary_without_running_dependents(self) -> None:
+        cases = [("iscsi-portblock", "disable iscsi; ban drbd-clone:Promoted n1")]
+        self.assert_fails('<rsc_location [^>]*score="-INFINITY" node=.*', cases)
+
+    def test_priorities(self) -> None:
+        self.assert_fails('<nvpair [^>]*name="priority".*', [("libvirt-utilization", "standby n2; standby n1")])
+
     def test_moves(self) -> None:
         cases = [("volume-one-way", "move vg n2"), ("job-archive-first", "move vip n2")]
         self.assert_fails('<rsc_location [^>]*score="INFINITY" node=.*', cases)
