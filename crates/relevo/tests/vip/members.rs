@@ -107,7 +107,9 @@ fn nodes_are_renumbered_one_or_both_at_a_time() {
     assert_eq!(daemons(), before);
     c.ok(
         "nodo1",
-        &format!("! grep {IP} /run/addresses && ! grep -e ring1 -e 0.11 -e 0.22 /etc/corosync/corosync.conf"),
+        &format!(
+            "! grep {IP} /run/addresses && ! grep -F -e ring1 -e 0.11 -e 0.22 /etc/corosync/corosync.conf"
+        ),
     );
 
     renumber(&c, "nodo1", 31, 41);
