@@ -243,9 +243,9 @@ impl Facts {
         }
     }
 
-    /// The nodes on which the last that is known of a resource is a failed monitor.
-    pub(crate) fn unrecovered(&self, resource: &str) -> impl Iterator<Item = &String> {
-        self.failures.get(resource).into_iter().flat_map(|series| &series.unrecovered)
+    /// The nodes on which the last that is known of a resource is a failed monitor, and the time of the last failure.
+    pub(crate) fn unrecovered(&self, resource: &str) -> Option<(&BTreeSet<String>, i64)> {
+        self.failures.get(resource).map(|series| (&series.unrecovered, series.last_ms))
     }
 
     #[must_use]

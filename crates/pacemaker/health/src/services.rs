@@ -306,7 +306,19 @@ impl<'a, 't> Assessment<'a, 't> {
         if !can_expire || self.failures.contains_key(service.id) {
             return Vec::new();
         }
-        self.facts.unrecovered(service.id).filter_map(|name| self.state.config.node_named(name)).collect()
+        let Some((nodes, failed_ms)) = self.facts.unrecovered(service.id) else { return Vec::new() };
+
+        // A keeper that has taken over may have missed the event of the recovery.
+        let is_recovery = |record: Record<'_>| {
+            let is_later = record.changed_s() >= Some(failed_ms / 1000);
+            is_later && !record.is_pending() && record.exit() == record.expected_exit()
+        };
+        let has_recovered = |name: &str| {
+            let node = cib_model::status::node_named(&self.state.config.cib, name);
+            node.and_then(|it| it.history(service.id)).is_some_and(|it| it.records().any(is_recovery))
+        };
+        let unrecovered = nodes.iter().filter(|name| !has_recovered(name));
+        unrecovered.filter_map(|name| self.state.config.node_named(name)).collect()
     }
 
     fn problems(&self, service: &Service<'_>) -> Vec<Problem> {

@@ -396,6 +396,12 @@ fn a_failure_that_expires_is_no_recovery() {
         assert_eq!(health(&expired, &[failure.clone(), recovery]).services["a"], Level::Ok);
     }
 
+    let failed_at_100_s = [Entry::new(100_000, failure.event.clone())];
+    for (started_s, level) in [(99, Level::Unknown), (100, Level::Ok)] {
+        let dated = expired.replace("call-id=", &format!("last-rc-change='{started_s}' call-id="));
+        assert_eq!(health(&dated, &failed_at_100_s).services["a"], level, "started at {started_s} s");
+    }
+
     let elsewhere = cib(&primitive("a", timeout), "", ["", "a:start:0"]);
     assert_eq!(health(&elsewhere, &[failure]).services["a"], Level::Ok);
 }

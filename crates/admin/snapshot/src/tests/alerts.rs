@@ -242,11 +242,14 @@ fn only_repeats_of_one_fault_keep_failing_and_the_last_one_is_the_cause() {
     let crash = json!({
         "event": "operation", "resource": "a", "operation": "monitor", "node": "n1", "took_ms": 1, "failure": "not running",
     });
+    let restart =
+        json!({"event": "operation", "resource": "a", "operation": "start", "node": "n1", "took_ms": 1});
     let flapping = |events: [Value; 3]| {
         let mut dc = Dc::new(2, 1);
         let mut all = Vec::new();
         for event in events {
             dc.note(event);
+            dc.note(restart.clone());
             all = blocks(&dc.run(&checked_address()));
         }
         all.into_iter().find(|it| it[0] == "a keeps failing (3 times so far)").map(|it| it[1].clone())
