@@ -26,8 +26,8 @@ ON_REMOTE_NODE: dict[str, tuple[str, ...]] = {
 
 # Each leaves the cluster a quorum and a fence device, so it has to recover while the fault lasts.
 LASTING_PLANS = (
-    "0 lasting stuck app agents; 1 0 crash app app",
-    # A failure that expires while a notification hangs is never recovered, by upstream either.
+    # A failure that expires while an agent hangs is not recovered, by upstream either, so these two plans keep their failures.
+    "0 lasting remember dc web; 0 lasting remember dc db; 1 lasting stuck app agents; 2 0 crash app app",
     "0 lasting remember dc db; 1 lasting stuck idle agents; 5 0 crash primary primary",
     "0 lasting crashloop app corosync; 0.5 0 crash app app",
     "0 lasting crashloop app controld; 0.5 0 crash app app",

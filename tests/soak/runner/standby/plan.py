@@ -1,6 +1,6 @@
 """Random plans that leave the active node its quorum."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 
 from ..configuration import FENCING_DELAY_S, PRIORITY_DELAY_S, SHARED_DEVICE, Setup
@@ -15,6 +15,9 @@ DEFAULT_TIMEOUT_S = 20
 HEARTBEAT_TIMEOUT_S = 25
 # How far the length of a fault may be from a timeout.
 SPREAD_S = 1.5
+# In a pair, an outage that ends this close to the detection time can cause a split that only the standby notices. On both
+# stacks, the standby then fences the active node.
+SHORT_SPLIT_S = 0.3
 BEYOND_DELAYS_S = PRIORITY_DELAY_S + FENCING_DELAY_S + 2
 STATE_DIRECTORIES = ("/var/lib/pacemaker", "/var/lib/corosync")
 
@@ -77,8 +80,16 @@ def choices(setup: Setup) -> list[str]:
 def random_plan(random: Random, setup: Setup, allowed: list[str]) -> Plan:
     device_node = random.choice(("active", "standby", "spare"))
     arrangement = Step(0, 0, "arrange", random.choice(("dc", "member")), device_node)
-    faults = random_faults(random, setup, allowed)
+    faults = [without_short_split(step, setup) for step in random_faults(random, setup, allowed)]
     return [arrangement, *circumstances(random, setup, faults), *faults]
+
+
+def without_short_split(step: Step, setup: Setup) -> Step:
+    """Prolongs a one-way outage of a pair that would end at the moment at which it is detected."""
+    is_close = step.duration is not None and abs(step.duration - setup.detection_s) <= SHORT_SPLIT_S
+    if setup.has_fence_races and step.kind == "partition" and is_close:
+        return replace(step, duration=round(setup.detection_s + 2 * SHORT_SPLIT_S, 1))
+    return step
 
 
 def random_faults(random: Random, setup: Setup, allowed: list[str]) -> Plan:
