@@ -105,16 +105,19 @@ def is_ban_of_promoted_bundle(case: Comparison) -> bool:
 
 
 def is_stalled_stop(case: Comparison) -> bool:
-    """The reference has planned the same stops, but its transition stalls before them."""
+    """The reference has planned the same stops or shutdowns, but its transition stalls before them."""
     cluster = case.reference.cluster
     stalled = {
         (action.place.resource, cluster.host(action.place.node))
         for action in case.reference.stalled
         if action.task == "stop"
     }
+    departing = {action.place.node for action in case.reference.stalled if action.task == "do_shutdown"}
+    departed = departing & set(case.ours.cluster.nodes_that_are("down"))
+
     # Nobody can use or stop what a crashed node last ran.
     reachable = [node for _, _, node in case.only_ours if node not in cluster.nodes_that_are("lost")]
-    are_stalled = [(resource, node) in stalled for resource, _, node in case.only_reference]
+    are_stalled = [(resource, node) in stalled or node in departed for resource, _, node in case.only_reference]
     return not reachable and bool(are_stalled) and all(are_stalled)
 
 

@@ -46,6 +46,20 @@ class Impatient(Scheduler):
         return {key: replace(action, inputs=action.inputs - fencings) for key, action in graph.items()}
 
 
+class Lingering(Scheduler):
+    """A scheduler whose shutdowns wait for an action that never happens."""
+
+    def __init__(self, intact: Scheduler) -> None:
+        super().__init__(intact.command, intact.work)
+        self.intact = intact
+
+    def plan(self, cib: str) -> Graph:
+        return {
+            key: replace(action, inputs=action.inputs | {"blocked"}) if action.task == "do_shutdown" else action
+            for key, action in self.intact.plan(cib).items()
+        }
+
+
 def compared(ours: Scheduler, reference: Scheduler, name: str, events: str) -> Tally:
     """The verdict on the last of some events. The reference handles the first start and the other events."""
     *earlier, last = events.split("; ")
@@ -202,6 +216,29 @@ class CostlyDifferenceTest(unittest.TestCase):
         restless = Mutant(intact, '<primitive id="vip"[^>]*>', rf"\g<0>{parameter}")
         case = ("lvm-web", "refresh n1 + start crashes vip n2")
         self.assertEqual(self.verdict(restless, intact, *case), Verdict.HARMFUL)
+
+    def test_a_fault_in_a_completed_failover_does_not_excuse_a_needless_stop(self) -> None:
+        intact = MutantTest.intact
+        after_ban = r'<constraints>(?=[\s\S]*rsc="fs" score="-INFINITY" node="n2")(?=[\s\S]*fail-count-apache)'
+        case = ("services-on-one-mount", "kill apache n1 + start fails apache n1; ban fs n2 + start fails vip n1")
+        # Like Pacemaker, this reference leaves everything down after the ban.
+        reference = Mutant(intact, after_ban, f"<constraints>{ban('fs', 'n1')}")
+        self.assertEqual(self.verdict(intact, reference, *case), Verdict.SKIPPED)
+
+        wasteful = Mutant(intact, after_ban, f"<constraints>{ban('drbd-clone', 'n2')}")
+        self.assertEqual(self.verdict(wasteful, reference, *case), Verdict.HARMFUL)
+
+    def test_a_stalled_shutdown_explains_only_the_services_of_a_node_that_has_left(self) -> None:
+        intact = MutantTest.intact
+        case = ("sap-multi-sid", "shutdown n1 + shutdown n2; maintain-node n1")
+        # Like Pacemaker, this reference lets the DC wait for a shutdown that is blocked.
+        reference = Lingering(intact)
+        self.assertEqual(self.verdict(intact, reference, *case), Verdict.DOCUMENTED)
+
+        # This reference also keeps a service on a node that stays, which the shutdown does not explain.
+        reference = Mutant(reference, '<nvpair [^>]*name="standby".*', "")
+        case = ("lvm-web", "shutdown n2 + standby n1")
+        self.assertEqual(self.verdict(intact, reference, *case), Verdict.MISPLACED)
 
     def test_no_gain_makes_up_for_a_needless_demotion(self) -> None:
         intact = MutantTest.intact

@@ -140,7 +140,7 @@ def further_costs(ours: Run, reference: Run) -> Costs:
 
 
 def meets_fault_alone(case: Comparison) -> bool:
-    """Whether a fault hits an action that only we perform, and that costs nothing when it succeeds."""
+    """Whether a fault hits an action that only we perform, and that has no unexplained cost when it succeeds."""
     performed = {(action.task, action.place) for action in case.reference.changes}
     spared = case.start.copy()
     spared.faults = {key: fault for key, fault in spared.faults.items() if key in performed}
@@ -148,7 +148,7 @@ def meets_fault_alone(case: Comparison) -> bool:
         return False
 
     other = replace(case, start=spared, ours=settle(case.our_scheduler, spared))
-    return compare(other)[0] == Verdict.EQUAL
+    return compare(other)[0] in (Verdict.EQUAL, Verdict.DOCUMENTED)
 
 
 def compare(case: Comparison) -> tuple[Verdict, str]:
