@@ -236,9 +236,9 @@ class CostlyDifferenceTest(unittest.TestCase):
         self.assertEqual(self.verdict(intact, reference, *case), Verdict.DOCUMENTED)
 
         # This reference also keeps a service on a node that stays, which the shutdown does not explain.
-        reference = Mutant(reference, '<nvpair [^>]*name="standby".*', "")
+        keeping = Mutant(reference, '<nvpair [^>]*name="standby".*', "")
         case = ("lvm-web", "shutdown n2 + standby n1")
-        self.assertEqual(self.verdict(intact, reference, *case), Verdict.MISPLACED)
+        self.assertEqual(self.verdict(intact, keeping, *case), Verdict.MISPLACED)
 
     def test_no_gain_makes_up_for_a_needless_demotion(self) -> None:
         intact = MutantTest.intact

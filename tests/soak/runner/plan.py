@@ -26,7 +26,7 @@ ON_REMOTE_NODE: dict[str, tuple[str, ...]] = {
 
 # Each leaves the cluster a quorum and a fence device, so it has to recover while the fault lasts.
 LASTING_PLANS = (
-    # A failure that expires while an agent hangs is not recovered, by upstream either, so these two plans keep their failures.
+    # A failure that expires while an agent hangs is not recovered, by upstream either, so two plans keep theirs.
     "0 lasting remember dc web; 0 lasting remember dc db; 1 lasting stuck app agents; 2 0 crash app app",
     "0 lasting remember dc db; 1 lasting stuck idle agents; 5 0 crash primary primary",
     "0 lasting crashloop app corosync; 0.5 0 crash app app",

@@ -15,8 +15,8 @@ DEFAULT_TIMEOUT_S = 20
 HEARTBEAT_TIMEOUT_S = 25
 # How far the length of a fault may be from a timeout.
 SPREAD_S = 1.5
-# In a pair, an outage that ends this close to the detection time can cause a split that only the standby notices. On both
-# stacks, the standby then fences the active node.
+# In a pair, an outage that ends this close to the detection time can cause a split that only the standby notices.
+# On both stacks, the standby then fences the active node.
 SHORT_SPLIT_S = 0.3
 BEYOND_DELAYS_S = PRIORITY_DELAY_S + FENCING_DELAY_S + 2
 STATE_DIRECTORIES = ("/var/lib/pacemaker", "/var/lib/corosync")
