@@ -39,7 +39,10 @@ fn file(c: &Cluster, node: &str, name: &str) -> Value {
 
 /// The names in a node's permissions, in alphabetical order.
 fn permitted(c: &Cluster, node: &str) -> Vec<String> {
-    let settings = file(c, node, "pcs_settings.conf");
+    names_in(&file(c, node, "pcs_settings.conf"))
+}
+
+fn names_in(settings: &Value) -> Vec<String> {
     let entries = settings["permissions"]["local_cluster"].as_array().unwrap();
     let mut names: Vec<String> = entries.iter().map(|entry| entry["name"].as_str().unwrap().into()).collect();
     names.sort();
@@ -49,6 +52,18 @@ fn permitted(c: &Cluster, node: &str) -> Vec<String> {
 fn until_both_permit(c: &Cluster, users: &[&str]) {
     c.until(&format!("both nodes permit {users:?}"), |c| {
         permitted(c, "nodo1") == users && permitted(c, "nodo2") == users
+    });
+}
+
+/// Upstream's pcsd on nodo2 rewrites its file in place, so a reader can find it empty.
+fn until_both_stacks_permit(c: &Cluster, users: &[&str]) {
+    c.until(&format!("both stacks permit {users:?}"), |c| {
+        let theirs = c.ok("nodo2", "cat /var/lib/pcsd/pcs_settings.conf");
+        if theirs.trim().is_empty() {
+            return false;
+        }
+
+        permitted(c, "nodo1") == users && names_in(&serde_json::from_str(&theirs).unwrap()) == users
     });
 }
 
@@ -168,12 +183,12 @@ fn the_permissions_converge_beside_upstream_pcsd() {
     stop(&c, "nodo1");
     start(&c, "nodo1");
     c.ok("nodo2", THEIR_DAEMON);
-    until_both_permit(&c, &["bob", "eva"]);
+    until_both_stacks_permit(&c, &["bob", "eva"]);
 
     stop(&c, "nodo1");
     assert_eq!(permit(&c, "nodo2", &["eva"]), "Permissions saved");
     start(&c, "nodo1");
-    until_both_permit(&c, &["eva"]);
+    until_both_stacks_permit(&c, &["eva"]);
 }
 
 #[test]

@@ -71,7 +71,8 @@ fn a_recreated_interface_gets_its_address_back_without_a_failure() {
     for (fault, repair) in
         [("ip link del eth1", UPLINK), ("ip addr flush dev eth1", "ip addr add 10.1.0.1/24 dev eth1")]
     {
-        c.ok("nodo1", &format!("{fault} && sleep 1.6 && {repair}"));
+        // The gap includes the fault's own command, because deleting an interface can block on a busy machine.
+        c.ok("nodo1", &format!("sleep 1.6 & {fault} && wait $! && {repair}"));
         await_on(&c, PUBLIC, "nodo1");
         assert_eq!(calls(&c, "vip"), before, "{fault}");
         sleep(CALM);
