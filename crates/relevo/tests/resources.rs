@@ -204,15 +204,24 @@ fn only_the_named_failures_are_cleaned_up() {
     let Some(c) = cluster("forgotten", 2) else { return };
     c.ok("nodo1", "pcs resource create A ocf:heartbeat:Dummy --group all");
     c.ok("nodo1", "pcs resource create B ocf:heartbeat:Dummy --group all");
-    c.until("they run", |c| c.status().matches("Started").count() == 3);
+    let settle = |c: &Cluster| {
+        c.ok("nodo1", "crm_resource --wait");
+        c.until("they run", |c| c.status().matches("Started").count() == 3);
+    };
     let fail = |c: &Cluster| {
-        let place = c.ok("nodo1", "crm_resource --locate -r A");
-        let node = place.trim().rsplit(' ').next().unwrap().to_string();
+        // A cleanup erases the history, so a running resource has no known node until its probe returns.
+        settle(c);
+
         for id in ["A", "B"] {
+            let place = c.ok("nodo1", &format!("crm_resource --locate -r {id}"));
+            let (_, node) = place.trim().split_once("is running on: ").expect(&place);
+            let count = |c: &Cluster| c.ok("nodo1", &format!("crm_failcount --query -r {id} -N {node}"));
+            let before = count(c);
+
             c.ok("nodo1", &format!("crm_resource --fail -r {id} -N {node}"));
-            c.until("it counts", |c| c.status().contains(&format!("* {id}: migration-threshold")));
+            c.until("it counts", |c| count(c) != before);
+            settle(c);
         }
-        c.until("the cluster is at rest", Cluster::is_idle);
     };
     let failed = |c: &Cluster| {
         let status = c.status();
