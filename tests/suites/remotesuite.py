@@ -96,10 +96,12 @@ def attributes_from_remote(c):
 
 
 def promotable_on_remote(c):
-    c.begin(
-        remote()
-        + f'<clone id="PC">{pairs("meta_attributes", "PC", {"promotable": "true", "notify": "true"})}{roles("far")}</clone>'
-    )
+    meta = {"promotable": "true", "notify": "true"}
+    if c.o.stack == "upstream":
+        # While Pacemaker 2.1.5 starts a local instance, it sometimes drops a remote agent's connection to the CIB.
+        meta["ordered"] = "true"
+
+    c.begin(remote() + f'<clone id="PC">{pairs("meta_attributes", "PC", meta)}{roles("far")}</clone>')
     c.settle(
         "P promoted on far", lambda s: s.where("P", "Promoted") == ["far"] and s.where("P", "Unpromoted") == list(NODES)
     )
