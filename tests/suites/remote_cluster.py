@@ -369,6 +369,7 @@ class Cluster:
         self.says("far", "crm_node -n", "far")
 
     def keep_logs(self, name):
+        os.makedirs(self.o.logs, exist_ok=True)
         for host in HOSTS:
             self.lab.command("boot", host)
             with open(f"{self.o.logs}/{name}-{host}.log", "w") as f:

@@ -126,20 +126,24 @@ pub fn remote_suite(name: &str, arguments: &[&str], count: usize) {
         return;
     }
     let _turn = turn();
+    let logs = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
     let mut command = Command::new("python3");
     let output = command
         .arg("-B")
         .arg(test_support::suites("remotesuite.py"))
         .arg(chosen_program())
         .args(arguments)
+        .arg("--logs")
+        .arg(&logs)
         .env("RELEVO_LAB_DIR", directory(name))
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(
         text.ends_with(&format!("\n{count}/{count}\n")),
-        "{text}{}",
-        String::from_utf8_lossy(&output.stderr)
+        "{text}{}\nThe logs of failed scenarios are in {}",
+        String::from_utf8_lossy(&output.stderr),
+        logs.display()
     );
 }
 
