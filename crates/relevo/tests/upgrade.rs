@@ -303,6 +303,9 @@ pub fn upgrade_from(version: &str) {
     create_cluster(&c, &old.program);
     assert!(c.ok("nodo1", "relevo --version").contains(version));
     use_cluster(&c, &old);
+
+    // An incident appears only when its events have settled, and the answers depend on it.
+    c.until("the failed starts are an incident", |c| !open_incidents(c).is_empty());
     let former = answers(&c);
     let resources = c.ok("nodo1", "cibadmin -Q -o resources");
     let incident = open_incidents(&c).remove(0);
