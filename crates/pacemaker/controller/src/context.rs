@@ -3,6 +3,7 @@
 use base::NodeId;
 use base::iso8601::{Moment, Zone};
 use cib_model::ClusterOptions;
+use pacemaker_wire::own::controller::Standing;
 use xml::Document;
 
 use crate::evidence::Account;
@@ -19,6 +20,9 @@ pub(crate) struct Context {
     pub peers: Peers,
     pub account: Account,
     pub quorum: Quorum,
+    /// The standing of this node's copy of the CIB. Its `have-quorum` cannot tell, because each DC overwrites that in all
+    /// copies as soon as partitions merge.
+    pub standing: Standing,
     pub tenures: Tenures,
     pub timers: Timers,
     pub out: Outbox,
@@ -32,9 +36,22 @@ impl Context {
             peers,
             account: Account::default(),
             quorum: Quorum::default(),
+            standing: Standing::default(),
             tenures: Tenures::default(),
             timers: Timers::default(),
             out: Outbox::default(),
+        }
+    }
+
+    pub fn lose_quorum(&mut self) {
+        self.quorum = Quorum::Lost;
+        self.standing = self.standing.min(Standing::FormerlyQuorate);
+    }
+
+    /// The DC has compared the copies of its partition, and uses its own from now on.
+    pub fn use_own_copy(&mut self) {
+        if self.quorum.is_held() {
+            self.standing = Standing::Quorate;
         }
     }
 

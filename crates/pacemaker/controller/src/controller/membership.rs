@@ -110,7 +110,7 @@ impl Controller {
             }
         } else {
             self.cx.out.log_at(Level::Warning, "Quorum lost");
-            self.cx.quorum = Quorum::Lost;
+            self.cx.lose_quorum();
             self.quorum_loss.begin(&mut self.cx, env, &mut self.transitions, self.has_watchdog);
         }
 
@@ -303,7 +303,7 @@ impl Controller {
         self.step_down();
         self.transitions.forget_waits(&mut self.cx);
 
-        self.cx.quorum = Quorum::Lost;
+        self.cx.lose_quorum();
         self.cx.peers.isolate();
         self.leadership.lead(&mut self.cx);
         self.final_stop = Some(FinalStop::begin());

@@ -267,6 +267,8 @@ impl Controller {
 
         // If the input changed during the run, the graph may be stale: rerun the scheduler instead of executing it.
         if self.is_dc() && !self.transitions.is_wanted() {
+            // A quorum device can give quorum without a join.
+            self.cx.use_own_copy();
             let graph = self.read_graph(env, run as i32, graph);
             self.begin_regular_graph(env, graph);
         } else if self.is_dc() && self.transitions.overtaking.is_current() && self.may_overtake() {

@@ -3,7 +3,9 @@
 use cib_model::status::{NodeState, ResourceHistory};
 use executor::Operation;
 use pacemaker_wire::own::cib::{Ancestors, LINEAGE};
-use pacemaker_wire::own::controller::{CLUSTER_FEATURE_SET, HAS_STATE, STALLED, UNFINISHED, UNFINISHED_MS};
+use pacemaker_wire::own::controller::{
+    CLUSTER_FEATURE_SET, HAS_STATE, STALLED, STANDING, UNFINISHED, UNFINISHED_MS,
+};
 use xml::{Document, Element};
 
 use super::copies::generation;
@@ -104,6 +106,7 @@ impl Admission {
 
         let mut attributes = self.reply_attributes(offer);
         attributes.push(HAS_STATE.attribute(&self.has_state));
+        attributes.push(STANDING.attribute(&cx.standing));
         attributes.extend(evidence::describe(cx));
         attributes.extend(cx.tenures.describe(env));
         let route = Route { task: "join_request", to: "dc", from: "crmd", host: Some(dc) };
@@ -121,6 +124,8 @@ impl Admission {
     ) {
         self.is_accepted = true;
         self.has_state = true;
+        // This node now has the DC's copy.
+        cx.standing = STANDING.read(ack).unwrap_or(cx.standing);
         cx.out.set_attribute(&cx.config.name, "#feature-set", self.feature_set.clone());
 
         let mut state = element(

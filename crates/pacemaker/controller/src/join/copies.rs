@@ -1,9 +1,11 @@
-//! Selects the winning copy of the CIB when nodes join: the one with the highest version.
+//! Selects the winning copy of the CIB when nodes join: the one with the highest epochs, then the one that had quorum,
+//! then the one with the most updates.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 use cib::Version;
+use pacemaker_wire::own::controller::Standing;
 use xml::{Document, Element};
 
 use crate::Output;
@@ -15,21 +17,29 @@ use crate::timers::Timer;
 /// How long the DC waits for a better copy that another node holds, in ms.
 const SYNC_TIMEOUT_MS: u64 = 5_000;
 
-/// The rank of a node's copy.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// What a node says about its copy.
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct Claim {
     version: Version,
+    /// Upstream does not state it.
+    standing: Option<Standing>,
     /// Right after a change of the configuration, only this tells a cluster's copy from one that has come from a disk.
     has_had_dc: bool,
 }
 
 impl Claim {
-    pub fn read(generation: Element<'_>) -> Claim {
-        Claim { version: Version::of(generation), has_had_dc: generation.attr("dc-uuid").is_some() }
+    pub fn read(generation: Element<'_>, standing: Option<Standing>) -> Claim {
+        let has_had_dc = generation.attr("dc-uuid").is_some();
+        Claim { version: Version::of(generation), standing, has_had_dc }
     }
 
-    fn own(env: &Env<'_>) -> Claim {
-        Claim::read(generation(env).root_element())
+    fn own(cx: &Context, env: &Env<'_>) -> Claim {
+        Claim::read(generation(env).root_element(), Some(cx.standing))
+    }
+
+    /// Upstream's order.
+    fn rank_by_version(self) -> (Version, bool) {
+        (self.version, self.has_had_dc)
     }
 }
 
@@ -88,7 +98,7 @@ impl Copies {
         }
         self.stop_waiting(cx);
 
-        while let Some((node, claim)) = self.better_claim(env) {
+        while let Some((node, claim)) = self.better_claim(cx, env) {
             if cx.peers.is_running(node) {
                 let name = cx.peers.name(node);
                 cx.out.log(format!("{name} has the best CIB ({}): requesting it", claim.version));
@@ -103,15 +113,28 @@ impl Copies {
     }
 
     /// The best claim, unless it is ours.
-    fn better_claim(&self, env: &Env<'_>) -> Option<(NodeId, Claim)> {
-        let (node, claim) = self.claims.iter().rev().max_by_key(|(_, claim)| **claim)?;
-        (*claim > Claim::own(env)).then_some((*node, *claim))
+    fn better_claim(&self, cx: &Context, env: &Env<'_>) -> Option<(NodeId, Claim)> {
+        // Upstream refuses a copy with fewer updates than its own.
+        let are_standings_known = self.claims.values().all(|claim| claim.standing.is_some());
+        let rank = |claim: &Claim| {
+            (claim.version.epochs(), claim.standing.filter(|_| are_standings_known), claim.rank_by_version())
+        };
+
+        let (node, claim) = self.claims.iter().rev().max_by_key(|(_, claim)| rank(claim))?;
+        (rank(claim) > rank(&Claim::own(cx, env))).then_some((*node, *claim))
     }
 
     /// The awaited copy has arrived. Returns whether it is as new as its node claimed.
     pub fn receive(&mut self, cx: &mut Context, env: &Env<'_>) -> bool {
-        let claim = self.stop_waiting(cx).and_then(|node| self.claims.remove(&node));
-        claim.is_none_or(|claim| claim <= Claim::own(env))
+        let Some(claim) = self.stop_waiting(cx).and_then(|node| self.claims.remove(&node)) else {
+            return true;
+        };
+        if claim.rank_by_version() > Claim::own(cx, env).rank_by_version() {
+            return false;
+        }
+
+        cx.standing = claim.standing.unwrap_or(cx.standing);
+        true
     }
 
     /// Our copy has won, so it may replace those of all nodes that have reported.

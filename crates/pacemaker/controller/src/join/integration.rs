@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 use pacemaker_wire::own::cib::{Ancestors, LINEAGE};
-use pacemaker_wire::own::controller::{ACCOUNT, CLUSTER_FEATURE_SET};
+use pacemaker_wire::own::controller::{ACCOUNT, CLUSTER_FEATURE_SET, STANDING};
 use xml::Element;
 
 use super::copies::{Claim, Copies};
@@ -143,7 +143,8 @@ impl Integration {
     }
 
     fn answer(&self, cx: &mut Context, env: &Env<'_>, to: NodeId, is_accepted: bool) {
-        self.send(cx, env, "join_ack_nack", to, &[("join_ack_nack", is_accepted.to_string())]);
+        let attributes = [("join_ack_nack", is_accepted.to_string()), STANDING.attribute(&cx.standing)];
+        self.send(cx, env, "join_ack_nack", to, &attributes);
     }
 
     fn is_current(&self, from: NodeId, message: Element<'_>) -> bool {
@@ -174,7 +175,7 @@ impl Integration {
         if from != cx.config.id
             && let Some(tuple) = body(request)
         {
-            self.copies.note(from, Claim::read(tuple));
+            self.copies.note(from, Claim::read(tuple, STANDING.read(request)));
         }
         cx.peers.set_phase(from, Join::Requested);
 
@@ -195,6 +196,7 @@ impl Integration {
         }
 
         self.copies.finish_comparison();
+        cx.use_own_copy();
         cx.out.push(Output::SyncOurs);
         nodes::reconcile(cx, env);
 

@@ -10,6 +10,8 @@ pub const STALLED: Flag = Flag::new("relevo-stood-still", "true");
 pub const CLUSTER_FEATURE_SET: Field<String> = Field::new("relevo_feature_set");
 /// In a join request: whether the node has its history and transient attributes.
 pub const HAS_STATE: Field<bool> = Field::new("relevo_has_state");
+/// In a join request: the standing of the sender's copy of the CIB. In an acknowledgement: that of the DC's copy.
+pub const STANDING: Field<Standing> = Field::new("relevo_standing");
 /// In a join request or announcement: how long the node has served each address resource, in ms.
 pub const TENURES: Field<Vec<(String, u64)>> = Field::new("relevo_tenures");
 /// In a `noop`: the address resources that the recipient must announce again, because another node has had them too.
@@ -52,6 +54,37 @@ impl Value for WitnessCall {
         match text {
             "wanted" => Some(WitnessCall::Wanted),
             "present" => Some(WitnessCall::Present),
+            _ => None,
+        }
+    }
+}
+
+/// Whether a copy of the CIB is that of a partition with quorum. Of two copies with equal epochs, the higher one wins.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Standing {
+    /// It has come from a disk, and no partition with quorum has used it since.
+    #[default]
+    NeverQuorate,
+    /// Its partition has lost quorum.
+    FormerlyQuorate,
+    Quorate,
+}
+
+impl Value for Standing {
+    fn encode(&self) -> String {
+        let word = match self {
+            Standing::NeverQuorate => "never-quorate",
+            Standing::FormerlyQuorate => "formerly-quorate",
+            Standing::Quorate => "quorate",
+        };
+        word.into()
+    }
+
+    fn decode(text: &str) -> Option<Standing> {
+        match text {
+            "never-quorate" => Some(Standing::NeverQuorate),
+            "formerly-quorate" => Some(Standing::FormerlyQuorate),
+            "quorate" => Some(Standing::Quorate),
             _ => None,
         }
     }
