@@ -9,6 +9,7 @@ use std::time::Duration;
 use bzip2::Compression;
 use bzip2::write::BzEncoder;
 use corosync_conf::Section;
+use pacemaker_client::store::Signed;
 
 use crate::archive::{Contents, content, unpack};
 use crate::cluster::Progress;
@@ -49,7 +50,6 @@ reports! {
         InvalidCorosyncConf { reason: String } = ParseErrorCorosyncConf("Unable to parse corosync config in the tarball: {reason}"),
         UnexpectedMember { name: String } = Other("unable to restore the cluster: unexpected file '{name}' in the backup; nothing was changed"),
         NotRestored { reason: String } = FileIoError("unable to restore the cluster: {reason}; nothing was changed"),
-        SignatureLeft { file_path: String, reason: String } = FileIoError("unable to remove {file_path}: {reason}"),
         NoNodes = CorosyncConfigNoNodesDefined("no nodes found in the tarball"),
         NotPaused = Other("unable to pause the synchronization of pcsd settings; nothing was restored"),
         Incomplete { restored: Vec<String>, failures: Vec<String> } = Other(
@@ -190,8 +190,8 @@ impl Backup {
         Ok(())
     }
 
-    /// The files that a restore writes, provided that the archive is complete and undamaged.
-    fn checked_files(&self, env: &mut Env<'_>) -> Result<Vec<NewFile<'_>>, Error> {
+    /// The CIB to restore, provided that the archive is complete and undamaged.
+    fn checked_cib(&self, env: &mut Env<'_>) -> Result<Signed, Error> {
         let mut file_list = Member::ESSENTIAL.map(Member::name).to_vec();
         file_list.retain(|name| !self.contents.contains_key(*name));
         if !file_list.is_empty() {
@@ -199,10 +199,9 @@ impl Backup {
         }
         self.accept_format(env)?;
 
-        match xml::Document::parse(&self.text(Member::Cib.name())) {
-            Ok(_) => destinations(env.paths, &self.contents),
-            Err(error) => Err(Error::failed(BackupReport::InvalidCib { reason: error.to_string() })),
-        }
+        let cib = xml::Document::parse(&self.text(Member::Cib.name()))
+            .map_err(|error| Error::failed(BackupReport::InvalidCib { reason: error.to_string() }))?;
+        Ok(Signed::new(&cib, &cib::Lineage::default()))
     }
 }
 
@@ -215,26 +214,17 @@ pub fn restore_local(env: &mut Env<'_>, backup: &Backup) -> Result<(), Error> {
         return Err(Error::failed(BackupReport::Running { node: None }));
     }
 
-    files::replace_all(&backup.checked_files(env)?)
-        .map_err(|cause| Error::failed(BackupReport::NotRestored { reason: cause.to_string() }))?;
-    discard_signature(env.paths)
+    let cib = backup.checked_cib(env)?;
+    let mut restored = destinations(env.paths, &backup.contents)?;
+    let cib_path = Member::Cib.path(env.paths);
+    restored.push(Member::Cib.restored_as(cib_path.with_extension("xml.sig"), cib.digest.as_bytes()));
+    restored.push(Member::Cib.restored_as(cib_path, cib.text.as_bytes()));
+
+    files::replace_all(&restored)
+        .map_err(|cause| Error::failed(BackupReport::NotRestored { reason: cause.to_string() }))
 }
 
-/// Pacemaker would reject the restored CIB as corrupt if the signature of the previous one remained.
-fn discard_signature(paths: &Paths) -> Result<(), Error> {
-    let path = paths.cib_dir.join("cib.xml.sig");
-    match files::remove(&path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(Error::failed(BackupReport::SignatureLeft {
-                file_path: path.display().to_string(),
-                reason: error.to_string(),
-            }))
-        }
-        _ => Ok(()),
-    }
-}
-
-/// Where the members of the archive belong.
+/// Where the members of the archive belong, except for the CIB, which must be signed.
 fn destinations<'a>(paths: &Paths, contents: &'a Contents) -> Result<Vec<NewFile<'a>>, Error> {
     let mut found = Vec::new();
     for (name, content) in contents {
@@ -245,6 +235,9 @@ fn destinations<'a>(paths: &Paths, contents: &'a Contents) -> Result<Vec<NewFile
         let stays_inside = Path::new(rest).components().all(|part| matches!(part, Component::Normal(_)));
         if is_directory == rest.is_empty() || !stays_inside {
             return Err(Error::failed(BackupReport::UnexpectedMember { name: name.clone() }));
+        }
+        if member == Member::Cib {
+            continue;
         }
         let path = if is_directory { member.path(paths).join(rest) } else { member.path(paths) };
         found.push(member.restored_as(path, content));

@@ -218,6 +218,7 @@ pub struct Outside {
     pub published: incidents::Published,
     /// The discarded configuration changes that this node has saved.
     pub lost_changes: Vec<pacemaker_client::LostChanges>,
+    pub rejected_cib: Option<pacemaker_client::RejectedCib>,
     /// The names of the facts that could not be read.
     pub unread: Vec<base::Text>,
 }

@@ -65,6 +65,7 @@ impl Facts {
             log_entries: self.log_entries.clone(),
             published: self.published.clone(),
             lost_changes: pacemaker_client::lost_changes(),
+            rejected_cib: pacemaker_client::rejected_cib(),
             unread,
             ..Outside::now()
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use base::{Role, Text, text};
 use cib_model::find;
 use cib_model::nvset::{self, NvPair, SetKind};
-use pacemaker_client::LostChanges;
+use pacemaker_client::{LostChanges, RejectedCib};
 use pacemaker_wire::own::attributes::HELD_ACTION;
 use scheduler::{ClusterState, Schedule};
 use simulate::why::{Displacement, ReasonKind};
@@ -238,6 +238,24 @@ pub(crate) fn hosts(snapshot: &Snapshot, cluster: &ClusterState) -> Vec<Finding>
     found
 }
 
+fn rejected_cib(RejectedCib { file, fallback }: &RejectedCib) -> Finding {
+    let summary = match fallback {
+        Some(fallback) => text!(
+            "This node started from an earlier version of the configuration, because its cib.xml was missing, damaged or \
+             edited by hand; to view the difference: diff {fallback} {file}; check the configuration, then delete {file}",
+            "Este nodo arrancó con una versión anterior de la configuración, porque su cib.xml faltaba, estaba dañado o se \
+             editó a mano; para ver la diferencia: diff {fallback} {file}; revise la configuración y borre {file}"
+        ),
+        None => text!(
+            "This node started with an empty configuration, because neither its cib.xml nor an earlier version was \
+             usable; check the configuration, then delete {file}",
+            "Este nodo arrancó con una configuración vacía, porque no pudo usar su cib.xml ni una versión anterior; \
+             revise la configuración y borre {file}"
+        ),
+    };
+    Finding::notice(Code::LostChanges, file, summary, None)
+}
+
 /// What only this node knows.
 pub(crate) fn local(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
     let mut found = Vec::new();
@@ -250,6 +268,7 @@ pub(crate) fn local(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
         );
         found.push(Finding::notice(Code::LostChanges, file, summary, None));
     }
+    found.extend(outside.rejected_cib.as_ref().map(rejected_cib));
 
     // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
     let has_database = snapshot.resources.iter().any(|it| it.collection == Collection::Promotable);

@@ -25,7 +25,8 @@ impl Lineage {
         Lineage(Ancestors::decode(text).unwrap_or_default())
     }
 
-    pub(crate) fn add(&mut self, ancestor: &Document) {
+    /// Records the configuration from which the present one derives.
+    pub fn add(&mut self, ancestor: &Document) {
         let Ancestors(digests) = &mut self.0;
         if digests.len() == Ancestors::MAX {
             digests.remove(0);

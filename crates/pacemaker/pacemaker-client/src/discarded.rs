@@ -1,11 +1,10 @@
-//! Changes made in one partition that are missing from the cluster's configuration.
+//! Configurations that this node has discarded, and that the daemon has kept for the administrator.
 
 use std::path::Path;
 
 use cib::Note;
 
-/// The directory in which the daemon archives them.
-const DIRECTORY: &str = "/var/lib/pacemaker/cib";
+use crate::store::{CIB_DIRECTORY, FALLBACK, REJECTED};
 
 /// Local changes that were discarded in favour of another partition's configuration; listed until their file is removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,7 +18,7 @@ pub struct LostChanges {
 
 /// The changes archived on this node, oldest first; empty if the directory is unreadable.
 pub fn lost_changes() -> Vec<LostChanges> {
-    lost_changes_in(Path::new(DIRECTORY))
+    lost_changes_in(Path::new(CIB_DIRECTORY))
 }
 
 fn lost_changes_in(directory: &Path) -> Vec<LostChanges> {
@@ -34,6 +33,27 @@ fn lost_changes_in(directory: &Path) -> Vec<LostChanges> {
         apply_command: note.apply_command(&directory),
     };
     notes.into_iter().map(describe).collect()
+}
+
+/// A stored CIB that this node could not use at a start; listed until its file is removed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RejectedCib {
+    pub file: String,
+    /// The file with the earlier version from which the node started. Without one, it started with an empty configuration.
+    pub fallback: Option<String>,
+}
+
+/// `None` also if the directory is unreadable.
+pub fn rejected_cib() -> Option<RejectedCib> {
+    rejected_cib_in(Path::new(CIB_DIRECTORY))
+}
+
+pub(crate) fn rejected_cib_in(directory: &Path) -> Option<RejectedCib> {
+    let existing = |name: &str| {
+        let path = directory.join(name);
+        path.exists().then(|| path.display().to_string())
+    };
+    Some(RejectedCib { file: existing(REJECTED)?, fallback: existing(FALLBACK) })
 }
 
 #[cfg(test)]

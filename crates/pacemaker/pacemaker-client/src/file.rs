@@ -9,6 +9,7 @@ use xml::Document;
 
 use crate::cib::{Answer, Change};
 use crate::error::Error;
+use crate::store::Store;
 
 /// The file name that selects standard input.
 const STANDARD_INPUT: &str = "-";
@@ -57,7 +58,7 @@ fn read(path: &Path) -> Result<(Document, bool), Error> {
 }
 
 /// Writes a CIB to a file, through a temporary file in the same directory. A new file is accessible only to its owner,
-/// because a CIB may contain passwords.
+/// because a CIB may contain passwords. The stored CIB is also signed, because the daemon would otherwise discard it.
 ///
 /// # Errors
 /// When it cannot be written.
@@ -65,6 +66,10 @@ pub fn write_document(path: &Path, content: &Document) -> Result<(), Error> {
     let fault = |e: std::io::Error| Error::File { path: path.display().to_string(), cause: e.to_string() };
     // Preserve a symbolic link by writing to its target.
     let path = &std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
+    if let Some(store) = Store::of_file(path) {
+        return store.save_edited(content).map_err(fault);
+    }
+
     let beside = |ending: &str| {
         let mut name = path.as_os_str().to_os_string();
         name.push(ending);

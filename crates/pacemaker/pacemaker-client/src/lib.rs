@@ -8,6 +8,7 @@ mod attributes;
 mod cib;
 mod connection;
 mod controller;
+mod discarded;
 mod error;
 mod fencing;
 mod file;
@@ -18,13 +19,14 @@ mod place;
 pub mod placement;
 mod remote_cib;
 pub mod shadow;
-mod split;
+pub mod store;
 pub mod versions;
 
 pub use attributes::{Attributes, Update, Value};
 pub use cib::{Answer, Change, Cib, LiveCib};
 pub use connection::Connection;
 pub use controller::{ClusterNode, Controller, DcInfo, NodeInfo, ResourceRef};
+pub use discarded::{LostChanges, RejectedCib, lost_changes, rejected_cib};
 pub use error::Error;
 pub use fencing::{FenceError, FenceFailure, FenceOrder, Fencer, HistoryOf, LevelTarget};
 pub use file::{FileCib, read_document, write_document};
@@ -35,4 +37,3 @@ pub use history::{
 pub use launcher::{Launcher, Ping};
 pub use overview::{Overview, overview};
 pub use place::Place;
-pub use split::{LostChanges, lost_changes};

@@ -11,8 +11,7 @@ use scheduler::{ClusterState, Settings};
 use snapshot::hazards;
 use xml::Document;
 
-use crate::store::disk::{Loaded, Store};
-use crate::store::saver::CIB_DIRECTORY;
+use pacemaker_client::store::{CIB_DIRECTORY, Loaded, Store};
 
 const TARGET: &str = "time-sync.target";
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

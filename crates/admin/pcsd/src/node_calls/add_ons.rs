@@ -153,10 +153,6 @@ async fn watchdog_timeout(user: &User, value: &str) -> Answer {
         Operation::Local(LocalOperation::SetStoredProperties(pairs))
     };
     let outcome = client::run(user, operation, Force::flags([ForceFlag::Force]), LIMIT).await;
-    if !runs {
-        // With the old signature, Pacemaker would consider the file corrupt.
-        let _ = std::fs::remove_file(format!("{CIB}.sig"));
-    }
     if outcome.is_success() { Answer::ok("OK") } else { Answer::bad(outcome.reasons()) }
 }
 

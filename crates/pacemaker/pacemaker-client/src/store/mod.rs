@@ -1,4 +1,5 @@
-//! The CIB on disk: `cib.xml` with `cib.xml.sig`, and a history of `cib-N.raw`.
+//! The stored CIB: `cib.xml` with `cib.xml.sig`, and a history of `cib-N.raw`. The daemon and the commands that change a
+//! stopped node both write it through [`Store`].
 //!
 //! A new state is written to a temporary file, synced and renamed over the old one, so a complete state always exists. The
 //! signature is upstream's MD5 digest. A file written by upstream or edited by hand is used only if its signature matches or
@@ -7,20 +8,25 @@
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, chown, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, chown, fchown};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use cib::{Lost, MAX_NOTES, Note, State};
+use cib::{Lineage, Lost, MAX_NOTES, Note, State};
 use xml::Document;
 
+pub const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 /// Number of earlier states kept.
 const HISTORY: u32 = 100;
 const MODE: u32 = 0o600;
 const DIRECTORY_MODE: u32 = 0o750;
 /// The configuration before the first change that was made without the other nodes.
 const BASE: &str = "split-base.xml";
+/// The `cib.xml` that the daemon could not use at a start; empty if there was none.
+pub(crate) const REJECTED: &str = "rejected.xml";
+/// The earlier state that it used instead, if there was one.
+pub(crate) const FALLBACK: &str = "rejected.base.xml";
 
 /// The directory of the CIB.
 #[derive(Debug)]
@@ -37,12 +43,34 @@ pub struct Store {
 pub enum Loaded {
     /// From `cib.xml`.
     Current(State),
-    /// `cib.xml` was unusable (the reason); this is the newest usable earlier state.
-    History(State, String),
+    /// `cib.xml` was unusable; this is the newest usable earlier state.
+    History(State, Rejection),
     /// No CIB has been stored yet.
     Nothing,
-    /// Files exist but none is usable; holds the reason.
-    Unusable(String),
+    /// Files exist but none is usable.
+    Unusable(Rejection),
+}
+
+/// Why `cib.xml` was not used.
+#[derive(Debug)]
+pub struct Rejection {
+    pub reason: String,
+    /// The name of the file that was used instead.
+    fallback: Option<String>,
+}
+
+/// The contents of `cib.xml` and `cib.xml.sig`.
+#[derive(Debug)]
+pub struct Signed {
+    pub text: String,
+    pub digest: String,
+}
+
+impl Signed {
+    pub fn new(cib: &Document, lineage: &Lineage) -> Signed {
+        let cib = cib::without_status(cib.clone());
+        Signed { text: cib::to_file(&cib, lineage), digest: cib.digest_on_disk() }
+    }
 }
 
 /// Why a stored CIB cannot be used.
@@ -59,6 +87,20 @@ enum ReadError {
 impl Store {
     pub fn new(directory: impl Into<PathBuf>, owner: Option<(u32, u32)>) -> Self {
         Store { directory: directory.into(), owner, base: None }
+    }
+
+    /// The store whose `cib.xml` is at this path: that of this node, or a copy of one with its signature.
+    pub(crate) fn of_file(path: &Path) -> Option<Store> {
+        let path = std::path::absolute(path).ok()?;
+        let directory = fs::canonicalize(path.parent()?).ok()?;
+        let is_own = fs::canonicalize(CIB_DIRECTORY).is_ok_and(|own| own == directory);
+        if !path.ends_with("cib.xml") || !(is_own || directory.join("cib.xml.sig").exists()) {
+            return None;
+        }
+
+        // Upstream's daemon cannot read a file that root has taken over.
+        let found = fs::metadata(&path).or_else(|_| fs::metadata(&directory)).ok()?;
+        Some(Store::new(directory, Some((found.uid(), found.gid()))))
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -88,16 +130,34 @@ impl Store {
         let base = base.map(Arc::new);
         let reason = match self.read("cib.xml") {
             Ok(state) => return Loaded::Current(State { base, ..state }),
-            Err(reason) => reason,
+            Err(reason) => reason.to_string(),
         };
         let numbers = self.history_numbers();
-        for number in &numbers {
-            if let Ok(state) = self.read(&format!("cib-{number}.raw")) {
-                return Loaded::History(State { base, ..state }, reason.to_string());
+        for name in numbers.iter().map(|number| format!("cib-{number}.raw")) {
+            if let Ok(state) = self.read(&name) {
+                return Loaded::History(State { base, ..state }, Rejection { reason, fallback: Some(name) });
             }
         }
         let is_new = !self.path("cib.xml").exists() && numbers.is_empty();
-        if is_new { Loaded::Nothing } else { Loaded::Unusable(reason.to_string()) }
+        if is_new { Loaded::Nothing } else { Loaded::Unusable(Rejection { reason, fallback: None }) }
+    }
+
+    /// Keeps the rejected `cib.xml` and the state that replaces it, so that the status can report them.
+    ///
+    /// # Errors
+    /// Any I/O error.
+    pub fn keep_rejected(&self, rejection: &Rejection) -> io::Result<()> {
+        let _ = fs::remove_file(self.path(REJECTED));
+        let _ = fs::remove_file(self.path(FALLBACK));
+
+        // Links need no space, and a full disk is a common cause of the damage.
+        if let Some(name) = &rejection.fallback {
+            fs::hard_link(self.path(name), self.path(FALLBACK))?;
+        }
+        match fs::hard_link(self.path("cib.xml"), self.path(REJECTED)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => self.replace(REJECTED, b""),
+            result => result,
+        }
     }
 
     /// The earlier states: when each was written, and its number.
@@ -135,8 +195,22 @@ impl Store {
     pub fn save(&mut self, state: &State) -> io::Result<()> {
         self.make_directory()?;
         self.save_base(state.base.as_ref())?;
-        let cib = cib::without_status(state.cib.clone());
-        let (text, digest) = (cib::to_file(&cib, &state.lineage), cib.digest_on_disk());
+        self.write(&state.cib, &state.lineage)
+    }
+
+    /// Writes a configuration that a command has derived from the stored one.
+    pub(crate) fn save_edited(&self, edited: &Document) -> io::Result<()> {
+        // A node that returns with the previous configuration has lost no change.
+        let mut lineage = Lineage::default();
+        if let Ok(previous) = self.read("cib.xml") {
+            lineage = previous.lineage;
+            lineage.add(&previous.cib);
+        }
+        self.write(edited, &lineage)
+    }
+
+    fn write(&self, cib: &Document, lineage: &Lineage) -> io::Result<()> {
+        let Signed { text, digest } = Signed::new(cib, lineage);
         let signature = self.path("cib.xml.sig");
         if fs::read_to_string(&signature).is_ok_and(|old| old.trim() == digest) {
             // The configuration is unchanged, so a history entry would be a duplicate.
@@ -259,172 +333,4 @@ impl Store {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use std::os::unix::fs::MetadataExt;
-
-    fn state(epoch: u32) -> State {
-        let text =
-            format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'><configuration/><status/></cib>");
-        let lineage = cib::Lineage::parse("ancestors=05");
-        State { cib: Document::parse(&text).unwrap(), lineage, base: None }
-    }
-
-    fn epoch(loaded: Loaded) -> String {
-        let epoch = |state: State| state.cib.attr(state.cib.root(), "epoch").unwrap().to_string();
-        match loaded {
-            Loaded::Current(state) => format!("current {}", epoch(state)),
-            Loaded::History(state, _) => format!("history {}", epoch(state)),
-            Loaded::Nothing => "nothing".into(),
-            Loaded::Unusable(_) => "unusable".into(),
-        }
-    }
-
-    /// `tests/stored` in the relevo crate holds files written by an earlier release.
-    #[test]
-    fn the_directory_of_a_former_release_is_used() {
-        let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../relevo/tests/stored/cib");
-        let scratch = tempfile::tempdir().unwrap();
-        let mut store = Store::new(scratch.path().join("cib"), None);
-        fs::create_dir_all(&store.directory).unwrap();
-        for entry in fs::read_dir(stored).unwrap().flatten() {
-            fs::copy(entry.path(), store.path(&entry.file_name().into_string().unwrap())).unwrap();
-        }
-        let has_address = |state: &State| state.cib.to_text().contains("id=\"CLUSTER_IP\"");
-        let Loaded::Current(state) = store.load() else { panic!("cib.xml is refused") };
-        assert!(has_address(&state));
-        store.save(&State { cib: Document::parse("<cib epoch='9'/>").unwrap(), ..state }).unwrap();
-        fs::write(store.path("cib.xml"), "damaged").unwrap();
-        let Loaded::History(state, _) = store.load() else { panic!("the state before is not found") };
-        assert!(has_address(&state));
-    }
-
-    #[test]
-    fn the_newest_state_comes_back() {
-        let scratch = tempfile::tempdir().unwrap();
-        let mut store = Store::new(scratch.path().join("cib"), None);
-        assert_eq!(epoch(store.load()), "nothing");
-        for n in 1..=3 {
-            store.save(&state(n)).unwrap();
-        }
-        let Loaded::Current(found) = store.load() else { panic!("nothing is there") };
-        assert_eq!((found.lineage, found.cib.to_text()), (state(3).lineage, state(3).cib.to_text()));
-        let mode = fs::metadata(store.path("cib.xml")).unwrap().permissions().mode();
-        assert_eq!(mode & 0o777, 0o600);
-    }
-
-    #[test]
-    fn a_damaged_state_is_replaced_by_the_one_before() {
-        let scratch = tempfile::tempdir().unwrap();
-        let mut store = Store::new(scratch.path().join("cib"), None);
-        for n in 1..=3 {
-            store.save(&state(n)).unwrap();
-        }
-        fs::write(store.path("cib.xml"), "<cib epoch='9'>").unwrap();
-        assert_eq!(epoch(store.load()), "history 2");
-        fs::write(store.path("cib.xml"), "<cib epoch='9'/>").unwrap();
-        assert_eq!(epoch(store.load()), "history 2");
-        fs::remove_file(store.path("cib.xml.sig")).unwrap();
-        assert_eq!(epoch(store.load()), "current 9");
-    }
-
-    #[test]
-    fn the_newest_backup_is_found_after_the_counter_wraps() {
-        for saved in [99, 100, 101, 102, 150, 201] {
-            let scratch = tempfile::tempdir().unwrap();
-            let store = Store::new(scratch.path().join("cib"), None);
-            fs::create_dir_all(&store.directory).unwrap();
-            for n in 1..=saved {
-                let text = cib::to_file(&state(n).cib, &state(n).lineage);
-                fs::write(store.path(&format!("cib-{}.raw", (n - 1) % HISTORY)), text).unwrap();
-            }
-            fs::write(store.path("cib.last"), format!("{}\n", saved % HISTORY)).unwrap();
-            fs::write(store.path("cib.xml"), "damaged").unwrap();
-            assert_eq!(epoch(store.load()), format!("history {saved}"));
-        }
-    }
-
-    #[test]
-    fn the_newest_earlier_state_is_found_without_the_counter_file() {
-        let scratch = tempfile::tempdir().unwrap();
-        let mut store = Store::new(scratch.path().join("cib"), None);
-        for n in 1..=130 {
-            store.save(&state(n)).unwrap();
-        }
-        fs::write(store.path("cib.last"), "").unwrap();
-        fs::write(store.path("cib.xml"), "damaged").unwrap();
-        assert_eq!(epoch(store.load()), "history 129");
-        for n in [131, 132] {
-            fs::remove_file(store.path("cib.last")).unwrap();
-            store.save(&state(n)).unwrap();
-        }
-        fs::write(store.path("cib.xml"), "damaged").unwrap();
-        assert_eq!(epoch(store.load()), "history 131");
-    }
-
-    #[test]
-    fn a_power_cut_before_the_signature_was_written_loses_nothing() {
-        let scratch = tempfile::tempdir().unwrap();
-        let mut store = Store::new(scratch.path().join("cib"), None);
-        store.save(&state(1)).unwrap();
-        let old_signature = fs::read(store.path("cib.xml.sig")).unwrap();
-        store.save(&state(2)).unwrap();
-        fs::write(store.path("cib.xml.sig"), old_signature).unwrap();
-        assert_eq!(epoch(store.load()), "current 2");
-    }
-
-    #[test]
-    fn files_of_earlier_releases_open_and_get_their_owner_and_modes() {
-        let scratch = tempfile::tempdir().unwrap();
-        let mut store = Store::new(scratch.path().join("cib"), None);
-        let text = state(4).cib.to_pretty();
-        fs::create_dir_all(&store.directory).unwrap();
-        fs::write(store.path("cib.xml"), &text).unwrap();
-        fs::write(store.path("cib.xml.sig"), state(4).cib.digest_on_disk()).unwrap();
-        // Only root may change a file's owner, but any user may set it to themselves.
-        let own = fs::metadata(&store.directory).unwrap();
-        store.owner = Some((own.uid(), own.gid()));
-        store.fix_ownership().unwrap();
-        assert_eq!(own.mode() & 0o777, 0o755, "as it was");
-        assert_eq!(fs::metadata(&store.directory).unwrap().mode() & 0o777, DIRECTORY_MODE);
-        let Loaded::Current(found) = store.load() else { panic!("the file is good") };
-        assert_eq!(found.lineage, cib::Lineage::default());
-    }
-
-    #[test]
-    fn a_new_lineage_alone_adds_no_history_entry() {
-        let scratch = tempfile::tempdir().unwrap();
-        let mut store = Store::new(scratch.path().join("cib"), None);
-        let mut state = state(1);
-        store.save(&state).unwrap();
-        state.lineage = cib::Lineage::parse("ancestors=06");
-        store.save(&state).unwrap();
-        assert!(matches!(store.load(), Loaded::Current(found) if found.lineage == state.lineage));
-        assert!(store.history_numbers().is_empty());
-    }
-
-    #[test]
-    fn a_failed_write_leaves_the_old_state() {
-        let scratch = tempfile::tempdir().unwrap();
-        let mut store = Store::new(scratch.path().join("cib"), None);
-        store.save(&state(1)).unwrap();
-        fs::create_dir(store.path(".cib.xml.new")).unwrap();
-        assert!(store.save(&state(2)).is_err());
-        assert_eq!(epoch(store.load()), "current 1");
-    }
-
-    #[test]
-    fn only_the_newest_superseded_changes_are_kept() {
-        let scratch = tempfile::tempdir().unwrap();
-        let store = Store::new(scratch.path().join("cib"), None);
-        let version = cib::Version::default();
-        for n in 1..=12 {
-            let base = Arc::new(state(1).cib);
-            let lost = Lost { base, ours: state(n).cib, winner: "n2".into(), version };
-            assert_eq!(store.keep(&lost).unwrap(), Note(n));
-        }
-        let kept = fs::read_dir(&store.directory).unwrap().count();
-        assert_eq!(kept, 2 * MAX_NOTES);
-        assert!(fs::read_to_string(store.path(&Note(12).file())).unwrap().contains("epoch=\"12\""));
-    }
-}
+mod tests;

@@ -5,13 +5,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use cib::{Kept, Lost, State, Version};
+use pacemaker_client::store::{CIB_DIRECTORY, Loaded, Rejection, Store};
 use sys::poll::EventFd;
 use xml::Document;
 
 use crate::log::Log;
-use crate::store::disk::{Loaded, Store};
 
-pub(crate) const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 const LOG_NAME: &str = "pacemaker-based";
 /// Retry interval after a failed write.
 const RETRY: Duration = Duration::from_secs(1);
@@ -226,19 +225,26 @@ fn load(store: &Store, log: &Log) -> State {
     let empty = || State { cib: cib::empty_cib(), lineage: cib::Lineage::default(), base: None };
     let mut state = match store.load() {
         Loaded::Current(state) => state,
-        Loaded::History(state, reason) => {
-            log.error(LOG_NAME, &format!("{reason}: using the most recent backup"));
+        Loaded::History(state, rejection) => {
+            report_rejection(store, log, &rejection, "using the most recent backup");
             state
         }
         Loaded::Nothing => empty(),
-        Loaded::Unusable(reason) => {
-            log.error(LOG_NAME, &format!("{reason}: starting with an empty configuration"));
+        Loaded::Unusable(rejection) => {
+            report_rejection(store, log, &rejection, "starting with an empty configuration");
             empty()
         }
     };
     state.cib = cib::without_status(state.cib);
     log_cib_errors(log, &state.cib);
     state
+}
+
+fn report_rejection(store: &Store, log: &Log, rejection: &Rejection, consequence: &str) {
+    log.error(LOG_NAME, &format!("{}: {consequence}", rejection.reason));
+    if let Err(error) = store.keep_rejected(rejection) {
+        log.error(LOG_NAME, &format!("Cannot keep the rejected CIB in {CIB_DIRECTORY}: {error}"));
+    }
 }
 
 /// Logs the errors in a hand-edited file. The cluster is still managed, but no change will be accepted.
