@@ -138,8 +138,100 @@ fn existing_devices_are_enabled_and_tested() {
     says(&c, &format!("{} --yes", test("nodo1")), 1, &["run this command on another node"]);
     says(&c, &test("nodo2"), 1, &["use --yes to override"]);
     assert_eq!(c.holders(), ["nodo2"]);
-    let phases = ["nodo2.example.com left the cluster", "fencing was confirmed", "recovered: CLUSTER_IP"];
+    let phases = [
+        "nodo2.example.com left the cluster",
+        "fencing was confirmed",
+        "recovered: CLUSTER_IP",
+        "Verified: nodo2",
+    ];
     says(&c, &format!("{} --yes", test("nodo2")), 0, &phases);
+}
+
+#[test]
+fn a_fencing_test_fails_unless_it_hits_exactly_its_target() {
+    let Some(c) = cluster("protect-proof", 3) else { return };
+    c.shorten_detection();
+    c.ok("nodo1", "pcs stonith create power fence_lab --wait=30 && pcs property set stonith-enabled=true");
+    let test = "relevo protect --test nodo2.example.com --yes";
+    let restart = |node: &str| {
+        c.until("the node has started", |c| {
+            c.run(node, "pcs cluster stop --force; pcs cluster start --wait=60").0 == 0
+        });
+    };
+
+    c.ok("nodo2", "touch /run/not-reset && systemctl stop pcsd");
+    says(&c, test, 1, &["not verified, and nothing was fenced"]);
+    c.ok("nodo2", "test -e /run/not-reset && crm_node --name && systemctl start pcsd");
+    c.until("pcsd answers", |c| c.run("nodo1", "pcs pcsd status").0 == 0);
+
+    c.lab.strip("strip-a", "lies").unwrap();
+    says(&c, test, 1, &["nodo2.example.com has kept running"]);
+    c.ok("nodo2", "test -e /run/not-reset");
+    restart("nodo2");
+
+    // The agent resets nodo3 together with its target, as a shared outlet would.
+    c.lab.strip("strip-a", "works pause=100").unwrap();
+    let agent = r#"#!/bin/sh
+input=$(cat)
+case $input in *action=reboot*) fence_lab -o reboot -n nodo3 ;; esac
+echo "$input" | exec fence_lab "$@""#;
+    for node in ["nodo1", "nodo2", "nodo3"] {
+        c.ok(
+            node,
+            &format!("cat >/usr/sbin/fence_shared <<'END'\n{agent}\nEND\nchmod +x /usr/sbin/fence_shared"),
+        );
+    }
+    c.ok(
+        "nodo1",
+        "pcs stonith create shared fence_shared && pcs constraint location shared avoids nodo3.example.com",
+    );
+    c.ok("nodo1", "pcs stonith disable power --wait=30");
+    let (status, text) = c.run("nodo1", test);
+    assert!(status == 1 && !text.contains("Verified"), "{text}");
+    assert!(
+        text.contains("nodo3.example.com was reset") || text.contains("nodo3.example.com does not report"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_fencing_test_of_a_port_relies_on_the_status_of_the_device() {
+    let Some(c) = cluster("protect-port", 2) else { return };
+    c.shorten_detection();
+    // A port of a switch is a file on nodo1, which the agent creates to cut a node off.
+    let agent = r#"#!/bin/sh
+eval "$(test $# = 0 && grep -E '^(action|plug)=[a-z0-9.]*$')"
+case ${action:-metadata} in
+metadata) fence_lab -o metadata | sed '/"reboot"\/>/{/<action/d}; s/automatic="0"/automatic="1"/' ;;
+off) test -e /run/lies || touch /run/port-$plug ;;
+on) rm -f /run/port-$plug ;;
+status) test ! -e /run/port-$plug || exit 2 ;;
+esac"#;
+    for node in NODES {
+        c.ok(
+            node,
+            &format!("cat >/usr/sbin/fence_port <<'END'\n{agent}\nEND\nchmod +x /usr/sbin/fence_port"),
+        );
+    }
+    c.ok(
+        "nodo1",
+        "pcs stonith create ports fence_port pcmk_host_list='nodo1.example.com nodo2.example.com' --force",
+    );
+    c.ok(
+        "nodo1",
+        "pcs constraint location ports avoids nodo2.example.com && pcs property set stonith-enabled=true",
+    );
+    c.ok("nodo1", "crm_resource --wait");
+    let test = "relevo protect --test nodo2.example.com --yes";
+
+    c.ok("nodo1", "touch /run/lies");
+    says(&c, test, 1, &["has kept running"]);
+
+    c.ok("nodo1", "rm /run/lies");
+    c.until("nodo2 has started", |c| {
+        c.run("nodo2", "pcs cluster stop --force; pcs cluster start --wait=60").0 == 0
+    });
+    says(&c, test, 0, &["reports that nodo2.example.com, and no other node, is cut off"]);
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! `relevo protect`: the command line of [`procedures::protect`].
 
+use admin::cluster::conf;
 use admin::host;
+use admin::remote::ssh::Ssh;
 use base::ExitCode;
 use pcs::context::Context;
 use pcs::report::{Failure, Outcome};
@@ -92,13 +94,14 @@ fn run(context: &mut Context<'_>, arguments: &Arguments) -> Outcome {
     }
 
     if let Some(node) = &arguments.test {
+        use_ssh_without_tokens(context)?;
         let Some(drill) = protect::drill(&mut context.env(), node)? else { return Ok(()) };
         if arguments.is_json {
             print_drill(&drill);
         } else {
             context.lines(&drill.lines());
         }
-        return if drill.lost.is_empty() { Ok(()) } else { Err(Failure::Exit(ExitCode::ERROR.0)) };
+        return if drill.has_passed() { Ok(()) } else { Err(Failure::Exit(ExitCode::ERROR.0)) };
     }
     if let Some(witness) = arguments.request.witness.as_ref().filter(|_| !arguments.dry_run) {
         authenticate(context, witness)?;
@@ -121,6 +124,16 @@ fn run(context: &mut Context<'_>, arguments: &Arguments) -> Outcome {
     Ok(())
 }
 
+/// A cluster that `crm cluster init` has created has SSH logins instead of pcsd's tokens.
+fn use_ssh_without_tokens(context: &mut Context<'_>) -> Outcome {
+    let conf = conf::read(&context.paths)?;
+    let hosts = admin::host::find_all(&context.paths, &conf.node_labels())?;
+    if hosts.iter().all(|host| host.token.is_empty()) {
+        context.paths.ssh = Some(Ssh::of_cluster(Some(&conf)));
+    }
+    Ok(())
+}
+
 fn print_drill(drill: &protect::Drill) {
     out_json(json!({
         "node": drill.node,
@@ -129,6 +142,7 @@ fn print_drill(drill: &protect::Drill) {
         "settled_ms": drill.settled.as_millis(),
         "recovered": drill.recovered,
         "lost": drill.lost,
+        "verdict": drill.verdict.name(),
     }));
 }
 

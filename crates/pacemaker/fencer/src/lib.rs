@@ -43,6 +43,7 @@ mod topology;
 
 pub use core::{Conclusion, Config, Fencer, Level, Now, Output, PendingRequest, Run};
 
+pub use capabilities::Capabilities;
 pub use common_options::metadata;
 pub use completion::MANUAL_DELEGATE;
 pub use config::{Configuration, NO_WATCHDOG, Settings, WATCHED};

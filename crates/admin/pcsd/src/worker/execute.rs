@@ -236,7 +236,7 @@ fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<
             env.force.flags.push(ForceFlag::Confirm);
             let Some(drill) = protect::drill(env, &name)? else { return Ok(()) };
             drill.lines().into_iter().for_each(|text| env.info(WorkerReport::Output { text }));
-            drill.lost.is_empty().then_some(()).ok_or(Error::Reported)
+            drill.has_passed().then_some(()).ok_or(Error::Reported)
         }
         N::ConfirmFenced => {
             env.force.flags.push(ForceFlag::Confirm);

@@ -1,4 +1,4 @@
-//! Fences a node on purpose, and measures each phase of the recovery.
+//! Fences a node on purpose, measures each phase of the recovery, and verifies the effect.
 
 use std::time::{Duration, Instant};
 
@@ -13,6 +13,7 @@ use simulate::what_if::{keeps_quorum, live_quorum, node_named};
 use status::protection::protection;
 use xml::Document;
 
+use super::proof::{Baseline, Verdict};
 use crate::idle;
 
 /// How long the resources may take to start elsewhere, in seconds.
@@ -41,9 +42,14 @@ pub struct Drill {
     /// The resources that ran only on the node, and that run again or do not.
     pub recovered: Vec<String>,
     pub lost: Vec<String>,
+    pub verdict: Verdict,
 }
 
 impl Drill {
+    pub fn has_passed(&self) -> bool {
+        self.verdict.is_proof() && self.lost.is_empty()
+    }
+
     pub fn lines(&self) -> Vec<String> {
         let node = &self.node;
         let end = match self.recovered.as_slice() {
@@ -63,8 +69,9 @@ impl Drill {
             lines.push(format!("{:>7.2} s {:>7.2} s  {text}", took.as_secs_f64(), at.as_secs_f64()));
         }
         lines.extend(self.lost.iter().map(|id| format!("{id} was not recovered. Next: relevo why {id}")));
+        lines.push(self.verdict.describe(node));
         lines.push(format!(
-            "Unless it starts the cluster at boot, bring the node back with: pcs cluster start {node}"
+            "If {node} does not rejoin by itself, bring it back with: pcs cluster start {node}"
         ));
         lines
     }
@@ -107,7 +114,7 @@ fn check(env: &mut Env<'_>, cib: &Document, name: &str) -> Result<(), Error> {
 /// Fences a node after confirmation, and waits until the cluster has recovered. Returns `None` if the user declines.
 ///
 /// # Errors
-/// If the test would not be safe, there is no confirmation, or fencing fails.
+/// If the test would not be safe or could not be verified, there is no confirmation, or fencing fails.
 pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
     env.need_live()?;
     let cib = env.load()?;
@@ -115,6 +122,7 @@ pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
     let name = node_named(&cluster, name).unwrap_or(name);
     let node = name.to_string();
     check(env, &cib, name)?;
+    let baseline = Baseline::take(env, &cib, name)?;
     if !env.confirm(DrillReport::Risk { node: node.clone() })? {
         return Ok(None);
     }
@@ -136,11 +144,7 @@ pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
         }
         request.join().unwrap_or(Err(pacemaker_client::Error::NotConnected))
     });
-    let failed = |error: pacemaker_client::Error| FencingReport::FenceFailed {
-        node: node.clone(),
-        reason: error.explained(),
-    };
-    let fenced = fencing.map_err(|error| Error::failed(failed(error)))?;
+    let fenced = fencing.map_err(|error| Error::failed(fencing_failed(name, &error)))?;
     watch(env);
     if !idle::wait(env, RECOVERY_S, || Ok(()))? {
         let reason = idle::activity(env.load()?);
@@ -154,5 +158,11 @@ pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
     let is_only_there = |id: &String| before.iter().all(|(other, on)| other != id || *on == node);
     let moved = before.iter().map(|(id, _)| id.clone()).filter(is_only_there);
     let (recovered, lost) = moved.partition(|id| after.iter().any(|(other, _)| other == id));
-    Ok(Some(Drill { node, left, fenced, settled, recovered, lost }))
+
+    let verdict = baseline.verify(env)?;
+    Ok(Some(Drill { node, left, fenced, settled, recovered, lost, verdict }))
+}
+
+pub(super) fn fencing_failed(node: &str, error: &pacemaker_client::Error) -> FencingReport {
+    FencingReport::FenceFailed { node: node.into(), reason: error.explained() }
 }

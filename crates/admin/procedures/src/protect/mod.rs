@@ -1,13 +1,14 @@
 //! `relevo protect`: finds out how the nodes can be fenced, sets that up, and tests it.
 //!
 //! [`survey`] collects the facts from every host. [`choices`] and [`plan`] are pure functions of them. [`apply`] runs a plan
-//! and undoes it if a step fails. [`drill`] fences a node and measures the recovery.
+//! and undoes it if a step fails. [`drill`] fences a node, measures the recovery and verifies the effect.
 
 mod apply;
 mod choices;
 mod drill;
 mod plan;
 mod ports;
+mod proof;
 mod step;
 pub mod survey;
 #[cfg(test)]
@@ -18,6 +19,7 @@ pub use choices::{Choice, Method, Obstacle};
 pub use drill::{Drill, drill};
 pub use plan::{Plan, Proposal, Refusal};
 pub use ports::missing_ports;
+pub use proof::Verdict;
 pub use step::Step;
 
 use admin::cluster::conf::{self, Nameless};
