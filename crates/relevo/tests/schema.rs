@@ -55,6 +55,32 @@ fn an_edit_that_the_signature_shows_is_not_used(c: &Cluster) {
     assert!(!cib.contains("typo"), "{cib}");
     c.ok("nodo1", "grep 'digest mismatch' /var/log/pacemaker/pacemaker.log");
     c.ok("nodo1", "crm_verify -LV");
+
+    let warning = "started from an earlier version of the configuration";
+    assert!(c.ok("nodo1", "relevo status").contains(warning));
+    c.everywhere("grep typo /var/lib/pacemaker/cib/rejected.xml && rm /var/lib/pacemaker/cib/rejected.xml");
+    assert!(!c.ok("nodo1", "relevo status").contains(warning));
+}
+
+#[test]
+fn commands_that_change_a_stopped_cluster_keep_its_last_change() {
+    let Some(c) = cluster("stopped-edit", 2) else { return };
+    let edit = format!("pcs -f {STORED} property set batch-limit=7");
+
+    for (delay_s, command) in [
+        (61, "pcs cluster rename shop"),
+        (62, &edit),
+        (63, "pcs cluster node remove nodo2.example.com --force"),
+    ] {
+        c.ok("nodo1", &format!("pcs property set cluster-delay={delay_s}s && pcs cluster stop --all"));
+        c.ok("nodo1", command);
+        c.ok("nodo1", "pcs cluster start --all --wait=60");
+        let properties = c.ok("nodo1", "pcs property config");
+        assert!(properties.contains(&format!("cluster-delay={delay_s}s")), "{command}: {properties}");
+    }
+
+    let properties = c.ok("nodo1", "pcs property config");
+    assert!(properties.contains("cluster-name=shop") && properties.contains("batch-limit=7"), "{properties}");
 }
 
 #[test]
