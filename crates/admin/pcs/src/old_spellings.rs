@@ -23,7 +23,7 @@ pub(crate) fn translate(arguments: &[String], sink: &mut dyn Sink) -> Vec<String
             Some("pcs host auth".to_string())
         }
         ["cluster", "setup"] => cluster_setup(&mut arguments),
-        ["resource", "create"] => resource_create(&mut arguments, &words, sink),
+        ["resource", "create"] => resource_create(&mut arguments, &words),
         ["stonith", "create"] if words.len() > 3 && arguments.iter().any(|one| is_option(one, "--group")) => {
             arguments[words[0]] = "resource".into();
             arguments[words[3]] = format!("stonith:{}", arguments[words[3]].trim_start_matches("stonith:"));
@@ -91,7 +91,7 @@ fn cluster_setup(arguments: &mut Vec<String>) -> Option<String> {
 }
 
 /// `--clone`, `--master` and `master` have become the keywords `clone` and `promotable`. The clone's options follow them.
-fn resource_create(arguments: &mut Vec<String>, words: &[usize], sink: &mut dyn Sink) -> Option<String> {
+fn resource_create(arguments: &mut Vec<String>, words: &[usize]) -> Option<String> {
     const BEFORE_NAME: &[&str] = &["after", "before", "bundle", "clone", "group", "op", "promotable"];
     let agent = *words.get(3)?;
     let is_old = |at: &usize| match arguments[*at].as_str() {
@@ -100,16 +100,27 @@ fn resource_create(arguments: &mut Vec<String>, words: &[usize], sink: &mut dyn 
         _ => false,
     };
     let at = (0..arguments.len()).find(is_old)?;
-    if arguments[at] != "--clone" {
-        let id = &arguments[words[2]];
-        sink.take(Message::Deprecation(format!(
-            "The default id of the clone is '{id}-clone', not '{id}-master' as in pcs 0.9."
-        )));
-    }
+    let id = arguments[words[2]].clone();
+    let is_promotable = arguments.remove(at) != "--clone";
+    let at = if at < agent { arguments.len() } else { at };
 
-    let keyword = if arguments.remove(at) == "--clone" { "clone" } else { "promotable" };
-    arguments.insert(if at < agent { arguments.len() } else { at }, keyword.into());
-    Some(format!("pcs resource create ... {keyword}"))
+    let mut clone = vec![if is_promotable { "promotable" } else { "clone" }.to_string()];
+    if is_promotable && !arguments.get(at).is_some_and(|next| is_clone_id(next)) {
+        clone.push(master_id(&id));
+    }
+    let present = format!("pcs resource create ... {}", clone.join(" "));
+    arguments.splice(at..at, clone);
+    Some(present)
+}
+
+/// The default id of a master in pcs 0.9, which its scripts go on to name in constraints.
+pub(crate) fn master_id(resource: &str) -> String {
+    format!("{resource}-master")
+}
+
+/// Whether this word, where a clone's options may begin, is the clone's id instead.
+pub(crate) fn is_clone_id(word: &str) -> bool {
+    !word.contains('=') && !word.starts_with('-') && !matches!(word, "meta" | "op")
 }
 
 #[cfg(test)]
@@ -133,10 +144,10 @@ mod tests {
                 "-f cib resource create A Dummy --clone clone-max=2",
                 "-f cib resource create A Dummy clone clone-max=2",
             ),
-            ("resource create --master A Stateful a=b", "resource create A Stateful a=b promotable"),
+            ("resource create --master A Stateful a=b", "resource create A Stateful a=b promotable A-master"),
             (
                 "resource create A Stateful master notify=true",
-                "resource create A Stateful promotable notify=true",
+                "resource create A Stateful promotable A-master notify=true",
             ),
             ("resource create master Dummy --group master", "resource create master Dummy --group master"),
             ("resource move A --master", "resource move A --master"),

@@ -2,6 +2,7 @@
 
 use crate::cmd;
 use crate::context::Context;
+use crate::old_spellings::{is_clone_id, master_id};
 use crate::report::{Failure, Message, Outcome};
 
 pub type Handler = fn(&mut Context<'_>, &[String]) -> Outcome;
@@ -175,13 +176,17 @@ pub fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
 /// pcs 0.9 takes the id of the new clone before the resource: `resource master [<clone id>] <resource id>`. The order of
 /// `resource promotable` is accepted too, if the first id is that of a resource.
 fn master_as_promotable(context: &mut Context<'_>, words: &[String]) -> Option<Vec<String>> {
-    let [topic, command, first, second, ..] = words else { return None };
-    let has_two_ids = topic == "resource" && command == "master" && second != "meta" && !second.contains('=');
-    if !has_two_ids || cib_model::find::resource(&context.load().ok()?, first).is_some() {
+    let [topic, command, first, rest @ ..] = words else { return None };
+    if topic != "resource" || command != "master" {
         return None;
     }
+
     let mut words = words.to_vec();
-    words.swap(2, 3);
+    if !rest.first().is_some_and(|second| is_clone_id(second)) {
+        words.insert(3, master_id(first));
+    } else if cib_model::find::resource(&context.load().ok()?, first).is_none() {
+        words.swap(2, 3);
+    }
     Some(words)
 }
 

@@ -83,6 +83,20 @@ mod tests {
         }
     }
 
+    /// pcs(8) of 0.9 names the master `<resource id>-master`, and Clusters from Scratch relies on that.
+    #[test]
+    fn the_old_spelling_keeps_its_default_id() {
+        for (command, id) in [
+            ("resource master A", "A-master"),
+            ("resource master A notify=true", "A-master"),
+            ("resource master Own A", "Own"),
+            ("resource promotable A", "A-clone"),
+        ] {
+            let (doc, _) = run(&cib(&dummy("A")), &format!("{command} --force")).unwrap();
+            assert!(doc.to_text().contains(&format!("<clone id=\"{id}\">")), "{command}: {}", doc.to_text());
+        }
+    }
+
     #[test]
     fn clone_and_unclone() {
         let doc = cib(&dummy("A"));
