@@ -211,7 +211,7 @@ impl Move {
         let roles = State::of(doc).active(&self.id);
         let is_strict = self.rules == Rules::Pcs;
         // Any instance of a clone may move; but once an instance is promoted, that one is meant.
-        let by_role = self.promoted_only || (is_strict && !roles.promoted.is_empty());
+        let by_role = self.promoted_only || ((is_strict || self.is_forced) && !roles.promoted.is_empty());
         let is_clone = Resource::find(doc, &self.id).is_some_and(|found| found.is(Kind::Clone));
         let nodes = match (by_role, is_strict) {
             (true, true) => roles.serving(),
