@@ -34,8 +34,9 @@ pub use op_status::OpStatus;
 pub use role::Role;
 pub use score::{INFINITY, Score};
 pub use secret::{
-    HIDDEN_VALUE, embedded_secrets, embedded_secrets_named, has_placeholder, hide_embedded_secrets,
-    is_password_name, is_secret_name, restore_embedded_secrets, shown_argument, shown_value,
+    HIDDEN_VALUE, command_arguments, embedded_secrets, embedded_secrets_named, has_placeholder,
+    hide_embedded_secrets, is_command_name, is_password_name, is_secret_name, logged_value,
+    quoted_command_arguments, restore_embedded_secrets, shown_argument, shown_value,
 };
 pub use task::Task;
 pub use text::Text;

@@ -126,6 +126,8 @@ impl Script {
         for word in self.command.words() {
             mask.add_parameter("argument", word);
         }
+        // A usage message or a shell's trace repeats the arguments, which must not be logged.
+        mask.add(&self.command.words().skip(1).collect::<Vec<_>>().join(" "));
 
         let is_on_output = has_failed && self.child.stderr().is_empty();
         let text =

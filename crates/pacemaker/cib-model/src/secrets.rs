@@ -89,6 +89,27 @@ pub fn hide_embedded(doc: &mut Document, placeholder: &str) {
     }
 }
 
+/// Leaves only the program of each stored command, for a document that is logged or leaves the site.
+pub fn hide_arguments(doc: &mut Document, placeholder: &str) {
+    let mut changes = Vec::new();
+    for element in doc.root_element().descendants() {
+        let is_command_pair = NvPair::of(element).and_then(NvPair::name).is_some_and(base::is_command_name);
+        for (name, value) in element.attrs() {
+            let is_command = if name == "value" { is_command_pair } else { name == "run-command" };
+            if is_command && let Some(arguments) = base::command_arguments(value) {
+                changes.push((
+                    element.id(),
+                    name.to_string(),
+                    format!("{}{placeholder}", &value[..arguments.start]),
+                ));
+            }
+        }
+    }
+    for (node, name, shown) in changes {
+        doc.set_attr(node, &name, &shown);
+    }
+}
+
 /// The private parameters in an agent's metadata. The text may also be a script that prints it.
 pub fn private_parameters(text: &str) -> BTreeSet<String> {
     let tags = text.split("<parameter ").skip(1).filter_map(|rest| Some(rest.split_once('>')?.0));

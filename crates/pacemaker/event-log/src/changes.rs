@@ -152,7 +152,7 @@ fn of_pair(pair: NvPair<'_>, owner: Option<&str>) -> Change {
 }
 
 pub(crate) fn shown(name: &str, value: &str) -> String {
-    let value = base::shown_value(name, value);
+    let value = base::logged_value(name, value);
     let mut text: String = value.chars().take(VALUE_CHARS_MAX).collect();
     if text.len() < value.len() {
         text.push('…');

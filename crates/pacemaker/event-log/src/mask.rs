@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use base::HIDDEN_VALUE;
 use cib_model::nvset::{NvSet, SetKind};
-use cib_model::secrets::{EXTERNAL, FREE_TEXT_ATTRIBUTES, MARK, Secrets};
+use cib_model::secrets::{EXTERNAL, FREE_TEXT_ATTRIBUTES, MARK, Secrets, hide_arguments};
 use xml::{Document, Element, NodeKind};
 
 use crate::Entry;
@@ -107,7 +107,22 @@ impl Mask {
         self.replaced(text, base::embedded_secrets(text))
     }
 
-    /// Masks a line of a log, of a configuration file or of a difference, which may quote parts of the CIB.
+    /// Masks a line of a log or a report. A stored command that it quotes keeps only its program.
+    #[must_use]
+    pub fn apply_to_log_line(&self, line: &str) -> String {
+        let mut shown = String::new();
+        for part in line.split_inclusive("\"/>") {
+            let is_command = |name: &str| {
+                base::is_command_name(name)
+                    || (name == "value" && quoted_names(part).any(base::is_command_name))
+            };
+            let arguments = base::quoted_command_arguments(part, &is_command);
+            shown += &Mask::with_placeholder(self.placeholder).replaced(part, arguments);
+        }
+        self.apply_to_line(&shown)
+    }
+
+    /// Masks a line of a configuration file or of a difference, which may quote parts of the CIB.
     #[must_use]
     pub fn apply_to_line(&self, line: &str) -> String {
         let mut places = Vec::new();
@@ -135,16 +150,14 @@ impl Mask {
 
     /// Whether the text has an element with a secret value: as XML, or as the path by which Pacemaker logs a change.
     fn quotes_secret_element(&self, text: &str) -> bool {
-        let follows = |start: &str| {
-            let mut names = text.split(start).skip(1).filter_map(|rest| rest.split(['"', '\'']).next());
-            names.any(|name| self.names.is_secret(name))
-        };
         let is_webhook = text.contains("recipient") && text.contains("://");
-        is_webhook || text.contains(MARK) || ["name=\"", "name='", "nvpair[@id='"].into_iter().any(follows)
+        is_webhook || text.contains(MARK) || quoted_names(text).any(|name| self.names.is_secret(name))
     }
 
     /// Masks a CIB so that the scheduler can still use it, even if a password equals an id or a keyword.
     pub fn apply_to_cib(&self, cib: &mut Document) {
+        hide_arguments(cib, self.placeholder);
+
         let mut changes = Vec::new();
         let mut comments = Vec::new();
         for element in cib.root_element().descendants() {
@@ -223,6 +236,15 @@ impl Mask {
     }
 }
 
+/// The names of the pairs that a text quotes. Of a path, that is the pair's id and the id's last part.
+fn quoted_names(text: &str) -> impl Iterator<Item = &str> {
+    let after = move |start: &'static str| {
+        text.split(start).skip(1).filter_map(|rest| rest.split(['"', '\'']).next())
+    };
+    let ids = after("nvpair[@id='").flat_map(|id| [id, id.rsplit('-').next().unwrap_or(id)]);
+    after("name=\"").chain(after("name='")).chain(ids)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -263,9 +285,25 @@ mod tests {
             "    key: %",
             "    token: 3000",
             "totem.key (str) = %",
+            r#"<nvpair id="c" name="check" value="/bin/probe %"/><nvpair name="ip" value="a b"/>"#,
+            "+  /cib/nvpair[@id='vip-hook-instance_attributes-on_gain']:  @value=/bin/claim %",
+            r#"params check="/bin/probe %" fall=3"#,
+            "pcs resource update c 'check=/bin/probe %' fall=3",
+            "relevo vip add 192.0.2.1 --notify-master '/bin/promote %' --yes",
             "\tshared-secret %",
         ] {
-            assert_eq!(mask.apply_to_line(&shown.replace('%', "hush")), shown);
+            assert_eq!(mask.apply_to_log_line(&shown.replace('%', "hush")), shown);
+        }
+    }
+
+    #[test]
+    fn quotes_inside_a_command_do_not_end_it() {
+        for (line, shown) in [
+            (r#"check="sh -c \"probe a\" b" fall=3"#, r#"check="sh %" fall=3"#),
+            (r"--check 'probe '\''a b'\'' c' --yes", "--check 'probe %' --yes"),
+            (r#"<nvpair name="check" value="probe a b…"#, r#"<nvpair name="check" value="probe %"#),
+        ] {
+            assert_eq!(Mask::with_placeholder("%").apply_to_log_line(line), shown);
         }
     }
 

@@ -114,7 +114,7 @@ fn copy_lines(mut input: impl BufRead, mut output: impl Write, mask: &Mask) -> i
     while input.read_until(b'\n', &mut bytes)? > 0 {
         let text = String::from_utf8_lossy(&bytes);
         let line = text.trim_end_matches('\n');
-        let shown = mask.apply_to_line(line);
+        let shown = mask.apply_to_log_line(line);
 
         // A line without secrets keeps its bytes, whatever their encoding.
         if shown == line {
@@ -140,7 +140,9 @@ mod tests {
             ("cib.xml", cib(r#"<nvpair name="licence" value="hush1"/><recipient value="https://h/hush2"/>"#)),
             (
                 "pe-input-1.bz2",
-                cib(r#"<nvpair name="passwd" value="hush3"/><nvpair name="owner" value="hush4"/>"#),
+                cib(
+                    r#"<nvpair name="check" value="/bin/probe hush6"/><nvpair name="passwd" value="hush3"/><nvpair name="owner" value="hush4"/>"#,
+                ),
             ),
             ("pe-input-2.bz2", r#"<cib><nvpair name="passwd" value="hush5"/>"#.into()),
             ("crm_mon.txt", "hush1 https://h/hush2 app/hush3 hush4\n".into()),

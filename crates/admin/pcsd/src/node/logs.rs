@@ -96,7 +96,7 @@ fn masked_lines(text: &str, filter: &Filter, mask: &Mask) -> Vec<String> {
         .lines()
         .rev()
         .filter(|line| !line.is_empty() && filter.matches_level(line))
-        .map(|line| mask.apply_to_line(line).chars().take(LINE_CHARS_MAX).collect::<String>());
+        .map(|line| mask.apply_to_log_line(line).chars().take(LINE_CHARS_MAX).collect::<String>());
     let mut lines: Vec<String> = shown.filter(|line| filter.matches(|| line)).take(LINES_MAX).collect();
     lines.reverse();
     lines

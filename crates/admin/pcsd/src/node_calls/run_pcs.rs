@@ -67,8 +67,12 @@ pub fn logged(form: &HashMap<String, String>) -> String {
     let words: Vec<String> =
         form.get("command").and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
     let has_tokens = words.starts_with(&["pcsd", "deauth"].map(str::to_string));
-    let shown = |(at, word): (usize, &String)| {
-        if has_tokens && at > 1 { base::HIDDEN_VALUE.to_string() } else { base::shown_argument(word) }
+    let shown = |(at, word): (usize, &String)| match word.split_once('=') {
+        _ if has_tokens && at > 1 => base::HIDDEN_VALUE.to_string(),
+        Some((name, value)) if base::is_command_name(name) => {
+            format!("{name}={}", base::logged_value(name, value))
+        }
+        _ => base::shown_argument(word),
     };
     words.iter().enumerate().map(shown).collect::<Value>().to_string()
 }

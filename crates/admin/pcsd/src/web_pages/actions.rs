@@ -382,7 +382,8 @@ impl ActionContext<'_> {
             };
             shared.watchdogs.forget();
             let result = if outcome.is_success() { "done" } else { "failed" };
-            shared.log.info(&format!("'{}' from {address}: {text}: {result}", user.name));
+            let logged = event_log::Mask::default().apply_to_log_line(&text);
+            shared.log.info(&format!("'{}' from {address}: {logged}: {result}", user.name));
             shared.jobs.end(&number, outcome);
         });
         Some(id)

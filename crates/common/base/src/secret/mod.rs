@@ -3,8 +3,12 @@
 //! Few agents mark their secrets in their metadata, so the name decides. A name consists of words separated by `_`, `-`
 //! or a space; case is ignored. A value that is a list of options or a URL can hold secrets under any name.
 
+mod commands;
+
 use std::borrow::Cow;
 use std::ops::Range;
+
+pub use commands::{command_arguments, is_command_name, logged_value, quoted_command_arguments};
 
 /// What is shown in place of a secret value.
 pub const HIDDEN_VALUE: &str = "********";
@@ -14,7 +18,7 @@ const SUBSTRINGS: [&str; 3] = ["passw", "passphrase", "secret"];
 /// A name with a word that ends in one of these is secret: `api_key`, `apikey`, `access-token`.
 const WORD_ENDINGS: [&str; 6] = ["credential", "credentials", "token", "key", "pwd", "cookie"];
 /// A name with one of these words is secret: SNMP's `community`, IPMI's `hexadecimal_kg`, `test_pass`.
-const WORDS: [&str; 6] = ["pin", "pass", "psk", "community", "kg", "connection_string"];
+const WORDS: [&str; 7] = ["pin", "pass", "psk", "community", "kg", "connection_string", "rediscli_auth"];
 /// With one of these as its last word, the parameter only says where the secret is: `key_file`.
 const LOCATIONS: [&str; 3] = ["_file", "_path", "_dir"];
 /// The keys of Pacemaker's operations and transitions are identifiers.
@@ -127,7 +131,7 @@ pub fn restore_embedded_secrets(edited: &str, stored: &str, placeholder: &str) -
 
 /// The places of the secrets inside a value, in order: `password=X` in mount, container or connection options, `--token X`,
 /// the `user=NAME%X` of CIFS, `scheme://user:X@host`, `-u user:X`, HTTP headers with credentials, `"token": "X"`,
-/// and `password: X`.
+/// `password: X`, and the password options of common clients.
 #[must_use]
 pub fn embedded_secrets(value: &str) -> Vec<Range<usize>> {
     embedded_secrets_named(value, &is_secret_name)
@@ -166,6 +170,13 @@ pub fn embedded_secrets_named(value: &str, is_secret: &dyn Fn(&str) -> bool) -> 
             at += secret.end;
         }
     }
+
+    for password in commands::client_passwords(value) {
+        if !found.iter().any(|other| other.start < password.end && password.start < other.end) {
+            found.push(password);
+        }
+    }
+    found.sort_by_key(|secret| secret.start);
     found
 }
 

@@ -52,8 +52,13 @@ impl Secrets {
         Some(format!("(hidden {number})"))
     }
 
-    /// A value with placeholders for the secrets inside it; `None` if it has none.
-    fn without_embedded(&mut self, value: &str) -> Option<String> {
+    /// The value of a parameter with placeholders for the secrets inside it; `None` if it has none.
+    fn without_embedded(&mut self, name: &str, value: &str) -> Option<String> {
+        if let Some(arguments) = base::command_arguments(value).filter(|_| base::is_command_name(name)) {
+            let stand_in = self.stand_in(&value[arguments.clone()])?;
+            return Some(format!("{}{stand_in}", &value[..arguments.start]));
+        }
+
         let mut hidden = None;
         for secret in base::embedded_secrets(value).into_iter().rev() {
             // A secret that ends at a space would be only the first word of its placeholder.
@@ -73,7 +78,7 @@ impl Secrets {
                 && let Some(hidden) = self.stand_in(value)
             {
                 *value = hidden;
-            } else if let Some(hidden) = self.without_embedded(value) {
+            } else if let Some(hidden) = self.without_embedded(name, value) {
                 *value = hidden;
             }
         }
@@ -122,8 +127,7 @@ impl Secrets {
                 secret.push(value.to_string());
             }
         }
-        let is_changed = document.name(node) == "change-attr" && self.is_change_of_secret(document, node);
-        if is_changed || is_secret_recipient(document, node) {
+        if self.is_change_of_secret(document, node) || is_secret_recipient(document, node) {
             secret.push("value".to_string());
         }
         for name in secret {
@@ -135,22 +139,20 @@ impl Secrets {
         }
         let is_text = |name: &str| is_list || name == "attr_value" || FREE_TEXT_ATTRIBUTES.contains(&name);
         let texts = document.attrs(node).filter(|(name, _)| is_text(name));
-        let hidden =
-            texts.filter_map(|(name, value)| Some((name.to_string(), self.without_embedded(value)?)));
+        let hidden = texts.filter_map(|(name, value)| {
+            let parameter = parameter_of(document, node, name).unwrap_or(name);
+            Some((name.to_string(), self.without_embedded(parameter, value)?))
+        });
         for (name, value) in hidden.collect::<Vec<_>>() {
             document.set_attr(node, &name, &value);
         }
     }
 
-    /// `<change path><change-list><change-attr name='value' …/></change-list><change-result>` with the whole element.
     fn is_change_of_secret(&self, document: &Document, node: NodeId) -> bool {
-        let change = document.parent(node).and_then(|list| document.parent(list));
-        let result = change.and_then(|change| document.child(change, "change-result"));
-        let changed = result.and_then(|result| document.first_child(result));
-        let name = changed.and_then(|pair| document.attr(pair, "name").or_else(|| document.attr(pair, "id")));
-        document.attr(node, "name") == Some("value")
-            && (name.is_some_and(|name| self.is_parameter(name))
-                || changed.is_some_and(|changed| is_secret_recipient(document, changed)))
+        changed_element(document, node).is_some_and(|changed| {
+            let name = document.attr(changed, "name").or_else(|| document.attr(changed, "id"));
+            name.is_some_and(|name| self.is_parameter(name)) || is_secret_recipient(document, changed)
+        })
     }
 
     pub fn hide_input(&mut self, input: &mut Input) {
@@ -190,6 +192,22 @@ impl Secrets {
             _ => {}
         }
     }
+}
+
+/// The element whose value a `change-attr` sets. A patch has the form
+/// `<change path><change-list><change-attr name='value' …/></change-list><change-result>`, with the whole element last.
+fn changed_element(document: &Document, node: NodeId) -> Option<NodeId> {
+    if document.name(node) != "change-attr" || document.attr(node, "name") != Some("value") {
+        return None;
+    }
+    let change = document.parent(document.parent(node)?)?;
+    document.first_child(document.child(change, "change-result")?)
+}
+
+/// The name of the pair whose value is in this attribute.
+fn parameter_of<'a>(document: &'a Document, node: NodeId, attribute: &str) -> Option<&'a str> {
+    let [name, _] = PAIRS.into_iter().find(|[_, value]| *value == attribute)?;
+    document.attr(changed_element(document, node).unwrap_or(node), name)
 }
 
 /// Whether the node is an alert's recipient with a secret address.

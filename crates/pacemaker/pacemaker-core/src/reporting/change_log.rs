@@ -1,6 +1,6 @@
 //! Log lines for configuration changes, in the notation that log analysis tools expect from Pacemaker.
 
-use cib_model::secrets::Secrets;
+use cib_model::secrets::{Secrets, hide_arguments};
 use xml::{Document, Element};
 
 /// The most lines for one update.
@@ -16,6 +16,7 @@ pub(crate) fn lines(patch: Element<'_>, secrets: &Secrets) -> Vec<String> {
             continue;
         };
         let mut shown: Document = change.document().extract(change.id());
+        hide_arguments(&mut shown, base::HIDDEN_VALUE);
         secrets.hide(&mut shown);
         let change = shown.root_element();
         match change.attr("operation") {
@@ -79,6 +80,16 @@ mod tests {
             .unwrap()
         });
         lines(cib::make_patchset(&old, &new).unwrap().root_element(), &Secrets::default()).join("\n")
+    }
+
+    #[test]
+    fn a_command_is_logged_without_its_arguments() {
+        let pair = |value: &str| format!("<nvpair id='p' name='on_gain' value='{value}'/>");
+        for text in
+            [logged("", &pair("/bin/claim hush")), logged(&pair("/bin/true"), &pair("/bin/claim hush"))]
+        {
+            assert!(text.contains("/bin/claim ") && !text.contains("hush"), "{text}");
+        }
     }
 
     #[test]
