@@ -7,7 +7,7 @@ use totem::Instant;
 
 use crate::config::LinkConfig;
 use crate::event::{Fault, LinkStats, LinkStatus, earlier};
-use crate::mtu::Discovery;
+use crate::mtu::{Discovery, Verification, VerificationStep};
 
 /// Ping interval on a link that is about to come up. Upstream keeps its normal interval (750 ms and three pongs); every
 /// implementation answers each ping, so the sender may choose the rate.
@@ -39,6 +39,7 @@ pub(crate) struct Link {
     pub(crate) config: LinkConfig,
     pub(crate) is_up: bool,
     pub(crate) discovery: Discovery,
+    pub(crate) verification: Verification,
     /// Bytes of user data in a datagram, once known.
     pub(crate) mtu: Option<usize>,
     pub(crate) stats: LinkStats,
@@ -132,6 +133,7 @@ impl Link {
             config,
             is_up: false,
             discovery: Discovery::new(peer.is_ipv6()),
+            verification: Verification::default(),
             mtu: None,
             stats: fresh_stats(),
             pongs: 0,
@@ -211,6 +213,7 @@ impl Link {
             next = earlier(next, Some(self.last_pong.after(self.timeout())));
             next = earlier(next, self.refused_at.map(|at| at.after(self.suspect_after())));
             next = earlier(next, self.discovery.deadline());
+            next = earlier(next, self.verification.deadline());
         }
         next
     }
@@ -272,8 +275,7 @@ impl Link {
     pub(crate) fn go_down(&mut self, now: Instant) -> Change {
         let was_up = core::mem::take(&mut self.is_up);
         self.pongs = 0;
-        self.mtu = None;
-        self.discovery.stop();
+        self.forget_mtu();
         self.refused_at = None;
         self.backoff = BACKOFF;
         self.wake(now);
@@ -282,6 +284,17 @@ impl Link {
         }
         self.stats.down_count = self.stats.down_count.saturating_add(1);
         Change::Down
+    }
+
+    pub(crate) fn forget_mtu(&mut self) {
+        self.mtu = None;
+        self.discovery.stop();
+        self.verification = Verification::default();
+    }
+
+    /// Takes the next step of the MTU's verification, if it is due.
+    pub(crate) fn take_verification_step(&mut self, now: Instant) -> Option<VerificationStep> {
+        self.verification.handle_timeout(now, self.latency, self.last_pong)
     }
 
     /// Pings fast for a while.

@@ -18,6 +18,16 @@ const STEPS_MAX: u8 = 40;
 const WAIT_MIN: Duration = Duration::from_millis(50);
 const WAIT_MAX: Duration = Duration::from_millis(1000);
 
+/// While large datagrams are sent, the MTU is verified again after this time.
+const VERIFIED_FOR: Duration = Duration::from_secs(1);
+/// The MTU has shrunk if so many probes in a row are lost while a ping is answered. With 20% packet loss, that happens by
+/// chance in one verification of 40,000.
+const MISSES: u8 = 8;
+
+fn reply_wait(latency: Duration) -> Duration {
+    (latency * 4).clamp(WAIT_MIN, WAIT_MAX)
+}
+
 /// The next step of the search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
@@ -91,7 +101,12 @@ impl Discovery {
 
     /// Aligns a size to what encryption can produce; returns the plaintext size and the IP packet size.
     fn align(&self, overhead: Overhead, size: usize) -> (usize, usize) {
-        let plain = self.room(overhead, size) + HEADER_ROOM_BYTES;
+        self.sizes(overhead, self.room(overhead, size))
+    }
+
+    /// The plaintext size and the IP packet size of a datagram with `room` bytes of user data.
+    pub(crate) fn sizes(&self, overhead: Overhead, room: usize) -> (usize, usize) {
+        let plain = room + HEADER_ROOM_BYTES;
         (plain, overhead.sealed_len(plain) + self.ip_overhead)
     }
 
@@ -190,9 +205,69 @@ impl Discovery {
         let Some(mut search) = self.search else { return Step::Nothing };
         let (plain, packet) = self.align(overhead, search.size);
         search.tries += 1;
-        search.deadline = now.after((latency * 4).clamp(WAIT_MIN, WAIT_MAX));
+        search.deadline = now.after(reply_wait(latency));
         self.search = Some(search);
         Step::Probe { plain, size: u16::try_from(packet).unwrap_or(u16::MAX) }
+    }
+}
+
+/// Verifies that a link still carries datagrams of its MTU.
+///
+/// If a path begins to drop large packets, pings and the token still pass, and messages would be retransmitted in vain until
+/// the next search.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Verification {
+    verified_at: Option<Instant>,
+    /// When the next probe is due; `None` unless a verification is in progress.
+    due: Option<Instant>,
+    probed_at: Option<Instant>,
+    misses: u8,
+}
+
+/// The next step of a [`Verification`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum VerificationStep {
+    Probe,
+    /// Send another probe, and a ping, whose answer shows that only large packets are lost.
+    ProbeAndPing,
+    Shrunk,
+}
+
+impl Verification {
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.due
+    }
+
+    /// To be called for a datagram that exceeds the minimum MTU.
+    pub(crate) fn request(&mut self, now: Instant) {
+        if self.verified_at.is_none_or(|at| now.since(at) >= VERIFIED_FOR) {
+            self.due.get_or_insert(now);
+        }
+    }
+
+    /// A probe of at least the link's MTU has been answered.
+    pub(crate) fn confirm(&mut self, now: Instant) {
+        *self = Verification { verified_at: Some(now), ..Verification::default() };
+    }
+
+    pub(crate) fn handle_timeout(
+        &mut self,
+        now: Instant,
+        latency: Duration,
+        last_pong: Instant,
+    ) -> Option<VerificationStep> {
+        self.due.filter(|due| *due <= now)?;
+        self.due = Some(now.after(reply_wait(latency)));
+        let Some(previous) = self.probed_at.replace(now) else { return Some(VerificationStep::Probe) };
+
+        // A peer that has stalled, or a link that has failed, says nothing about the MTU.
+        self.misses += u8::from(last_pong > previous);
+        if self.misses < MISSES {
+            return Some(VerificationStep::ProbeAndPing);
+        }
+
+        *self = Verification::default();
+        Some(VerificationStep::Shrunk)
     }
 }
 

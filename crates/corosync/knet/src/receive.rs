@@ -69,7 +69,11 @@ impl Knet {
                 link.stats.rx_pmtu_packets += 1;
                 link.stats.rx_pmtu_bytes += len;
                 let latency = link.latency();
-                let step = link.discovery.handle_reply(now, overhead, latency, u16::from_ne_bytes(size));
+                let size = u16::from_ne_bytes(size);
+                if link.mtu.is_some_and(|mtu| link.discovery.room(overhead, size.into()) >= mtu) {
+                    link.verification.confirm(now);
+                }
+                let step = link.discovery.handle_reply(now, overhead, latency, size);
                 self.take_step(now, header.node, number, step);
             }
         }

@@ -14,7 +14,7 @@ use crate::event::{
 use crate::host::Host;
 use crate::keys::KeyRing;
 use crate::link::{Change, Link};
-use crate::mtu::Step;
+use crate::mtu::{Step, VerificationStep};
 use crate::seen::Seen;
 use crate::stopwatch::{Stopwatch, no_stopwatch};
 use crate::wire::{self, Beat, Data, FRAGMENTS_MAX, Header, MESSAGE_MAX, Packet};
@@ -188,8 +188,7 @@ impl Knet {
         }
         for link in self.hosts.values_mut().flat_map(|host| host.links.values_mut()).filter(|link| link.is_up)
         {
-            link.mtu = None;
-            link.discovery.stop();
+            link.forget_mtu();
             link.discovery.search_at(now);
         }
         self.update_data_mtu();
@@ -239,6 +238,7 @@ impl Knet {
         };
         let datagrams = self.seal_data(whole, body, size);
         for (host, link) in targets {
+            self.request_verification(now, host, link, body.len().min(size));
             for _ in 0..self.copies(now, host, link, &datagrams) {
                 for bytes in &datagrams {
                     self.transmit(host, link, Content::Data, bytes.clone());
@@ -424,6 +424,7 @@ impl Knet {
                 self.ping(now, host, number, 1);
             }
             self.apply(now, host, number, change);
+            self.verify_mtu(now, host, number);
             self.search_mtu(now, host, number);
         }
     }
@@ -471,6 +472,40 @@ impl Knet {
     }
 
     // ---- path MTU
+
+    /// To be called for each message on a link, with the bytes of user data in its largest datagram.
+    fn request_verification(&mut self, now: Instant, host: u16, number: u8, bytes: usize) {
+        let overhead = self.keys.overhead();
+        let is_discovered = self.config.fixed_mtu == 0;
+        let Some(link) = self.link(host, number) else { return };
+        if is_discovered && link.mtu.is_some() && bytes > link.discovery.least(overhead) {
+            link.verification.request(now);
+        }
+    }
+
+    fn verify_mtu(&mut self, now: Instant, host: u16, number: u8) {
+        let overhead = self.keys.overhead();
+        let Some(link) = self.link(host, number) else { return };
+        let Some(step) = link.take_verification_step(now) else { return };
+        let least = link.discovery.least(overhead);
+
+        if step == VerificationStep::Shrunk {
+            link.mtu = Some(least);
+            link.discovery.stop();
+            link.discovery.search_at(now);
+            self.note(
+                Level::Warning,
+                format!("pmtud: host: {host} link: {number} drops large packets, searching for the new MTU"),
+            );
+            return self.update_data_mtu();
+        }
+
+        let (plain, packet) = link.discovery.sizes(overhead, link.mtu.unwrap_or(least));
+        self.probe(host, number, plain, u16::try_from(packet).unwrap_or(u16::MAX));
+        if step == VerificationStep::ProbeAndPing {
+            self.ping(now, host, number, 1);
+        }
+    }
 
     fn search_mtu(&mut self, now: Instant, host: u16, number: u8) {
         if self.config.fixed_mtu > 0 {

@@ -72,6 +72,8 @@ struct World {
     /// Cut directions: source, destination and link.
     cuts: BTreeSet<(u16, u16, u8)>,
     mtu: usize,
+    /// Larger packets are dropped without an error.
+    path_mtu: usize,
     /// A host whose own pings are dropped. `run_beside_upstream` sends others instead.
     upstream: Option<u16>,
     /// The messages that each host received, with their senders.
@@ -103,6 +105,7 @@ impl World {
             jitter_us: 50,
             cuts: BTreeSet::new(),
             mtu: 1500,
+            path_mtu: usize::MAX,
             upstream: None,
             got: BTreeMap::new(),
             events: BTreeMap::new(),
@@ -134,7 +137,7 @@ impl World {
             let is_lost = self.cuts.contains(&way) || self.random.below(100) < self.loss_percent;
             let is_replaced = self.upstream == Some(host)
                 && matches!(wire::decode(&transmit.bytes), Ok((_, wire::Packet::Ping(_))));
-            if is_lost || is_replaced {
+            if is_lost || is_replaced || transmit.bytes.len() + 28 > self.path_mtu {
                 continue;
             }
             self.record.push((address(host, transmit.link), transmit.bytes.to_vec()));
@@ -219,6 +222,53 @@ fn links_come_up_in_a_moment_with_the_mtu_of_the_path() {
         assert_eq!(knet.data_mtu(), 1397);
         assert_eq!(knet.own_kind().len(), 2);
     }
+}
+
+/// The message is repeated until it arrives, as by Totem. The path shrinks at various moments around a regular search.
+#[test]
+fn a_large_message_arrives_within_two_seconds_after_the_path_has_shrunk() {
+    for (start_ms, path_mtu) in [(100, 1300), (5_000, 1300), (5_000, 576), (29_900, 1499), (30_100, 900)] {
+        let mut world = World::new(2, 1, Policy::Passive, |_| Some(keys(1)));
+        world.run(MS * start_ms);
+        world.send(1, Destination::Everybody, &message(1, 5_000));
+        world.run(MS * 10);
+
+        world.path_mtu = path_mtu;
+        for _ in 0..100 {
+            world.send(1, Destination::Everybody, &message(2, 5_000));
+            world.run(MS * 20);
+        }
+        assert!(world.got(2).contains(&message(2, 5_000)), "{path_mtu} bytes after {start_ms} ms");
+
+        // The headers take 103 bytes, and the cipher's block up to 15 more.
+        world.run(MS * 5_000);
+        assert!((path_mtu - 118..path_mtu).contains(&world.hosts[&1].data_mtu()), "{path_mtu} bytes");
+        assert_eq!(world.downs(1), 0);
+    }
+}
+
+#[test]
+fn neither_loss_nor_an_outage_lowers_the_mtu() {
+    let mut world = World::new(2, 1, Policy::Passive, |config| {
+        config.mtu_interval = Duration::from_secs(3_600);
+        config.links.insert(0, LinkConfig { ping_timeout: MS * 5_000, ..LINK });
+        None
+    });
+    world.run(MS * 1_000);
+    let send_for = |world: &mut World, seconds: u32| {
+        for _ in 0..seconds * 10 {
+            world.send(1, Destination::Everybody, &message(1, 2_000));
+            world.run(MS * 100);
+            assert_eq!(world.hosts[&1].data_mtu(), 1446);
+        }
+    };
+
+    world.loss_percent = 20;
+    send_for(&mut world, 300);
+    world.loss_percent = 100;
+    send_for(&mut world, 3);
+    world.loss_percent = 0;
+    send_for(&mut world, 3);
 }
 
 /// Twenty idle hosts: each link is pinged once per interval, and all of a host's links together.
