@@ -13,6 +13,11 @@ use sys::{Errno, Interest};
 /// The part of every ring that is allocated at once. Most rings never carry more.
 const RESERVED_MIN_BYTES: usize = 32 * 1024;
 
+/// The rings are created here while /dev/shm is nearly full. The reply names their paths, so every client finds them.
+const SPARE_DIRECTORY: &str = "/run";
+/// With less free space than this, a large message might not fit into a new ring.
+const AMPLE_BYTES: u64 = 8 * 1024 * 1024;
+
 /// A client that has read something within this time counts as actively reading.
 const READS_WITHIN_NS: u64 = 5_000_000_000;
 /// An actively reading client's queue limit is this multiple of the normal limit.
@@ -86,20 +91,32 @@ impl Connection {
     ) -> Result<(Connection, Reply), Errno> {
         use std::os::fd::AsRawFd;
         let prefix = format!("qb-{}-{}-{}", std::process::id(), credentials.pid, socket.as_raw_fd());
-        let mut files = Files::create(&prefix)?;
         let owner = (credentials.uid, credentials.gid);
-        let mut ring = |kind: &str, is_reserved: bool| -> Result<(Ring, String), Errno> {
-            let name = format!("qb-{kind}-{service}");
-            files.rings.push(name.clone());
-            let reserved_bytes = if is_reserved { usize::MAX } else { RESERVED_MIN_BYTES };
-            let ring =
-                Ring::create(&files.directory, &files.path, &name, max_message_size, reserved_bytes, owner)?;
-            Ok((ring, format!("{}/{name}", files.path)))
+        let create_in = |parent: &str| -> Result<(Files, [(Ring, String); 3]), Errno> {
+            let mut files = Files::create(parent, &prefix)?;
+            let mut ring = |kind: &str, is_reserved: bool| -> Result<(Ring, String), Errno> {
+                let name = format!("qb-{kind}-{service}");
+                files.rings.push(name.clone());
+                let reserved_bytes = if is_reserved { usize::MAX } else { RESERVED_MIN_BYTES };
+                let ring = Ring::create(
+                    &files.directory,
+                    &files.path,
+                    &name,
+                    max_message_size,
+                    reserved_bytes,
+                    owner,
+                )?;
+                Ok((ring, format!("{}/{name}", files.path)))
+            };
+            let rings =
+                [ring("request", reserves_rings)?, ring("response", false)?, ring("event", reserves_rings)?];
+            files.give_to(owner)?;
+            Ok((files, rings))
         };
-        let (request, request_path) = ring("request", reserves_rings)?;
-        let (response, response_path) = ring("response", false)?;
-        let (event, event_path) = ring("event", reserves_rings)?;
-        files.give_to(owner)?;
+
+        let [first, second] = parent_directories();
+        let (files, rings) = create_in(first).or_else(|error| create_in(second).map_err(|_| error))?;
+        let [(request, request_path), (response, response_path), (event, event_path)] = rings;
         let reply = Reply {
             error: 0,
             transport: TYPE_SHARED_MEMORY,
@@ -320,6 +337,22 @@ impl Drop for Connection {
     }
 }
 
+/// Where to create the files of a new connection, in the order of preference.
+fn parent_directories() -> [&'static str; 2] {
+    // A file system without a limit reports a total of 0.
+    let is_nearly_full = |path: &str| {
+        rustix::fs::statvfs(path).is_ok_and(|space| {
+            space.f_blocks > 0 && space.f_bavail.saturating_mul(space.f_frsize) < AMPLE_BYTES
+        })
+    };
+
+    if is_nearly_full(SHARED_MEMORY_DIRECTORY) && !is_nearly_full(SPARE_DIRECTORY) {
+        [SPARE_DIRECTORY, SHARED_MEMORY_DIRECTORY]
+    } else {
+        [SHARED_MEMORY_DIRECTORY, SPARE_DIRECTORY]
+    }
+}
+
 /// The directory in shared memory that holds a connection's rings.
 #[derive(Debug)]
 struct Files {
@@ -330,12 +363,12 @@ struct Files {
 }
 
 impl Files {
-    fn create(prefix: &str) -> Result<Files, Errno> {
+    fn create(parent: &str, prefix: &str) -> Result<Files, Errno> {
         use rustix::fs::{Mode, OFlags};
         let seed = sys::clock::monotonic_ns();
         for attempt in 0..DIRECTORY_ATTEMPTS {
             let suffix: String = suffix(seed.wrapping_add(attempt.wrapping_mul(7919)));
-            let path = format!("{SHARED_MEMORY_DIRECTORY}/{prefix}-{suffix}");
+            let path = format!("{parent}/{prefix}-{suffix}");
             match rustix::fs::mkdir(&path, Mode::from_raw_mode(0o770)) {
                 Ok(()) => {}
                 Err(Errno::EXIST) => continue,

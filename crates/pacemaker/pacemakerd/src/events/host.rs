@@ -13,8 +13,9 @@ use crate::events::announcements::{Announcer, now_ms};
 use crate::events::packet_loss::{Heartbeats, PacketLoss};
 
 const INTERVAL: Duration = Duration::from_secs(5);
-/// Where the daemons keep the configuration, their logs and their state.
-const DIRECTORIES: [&str; 3] = ["/var/lib/pacemaker", "/var/log/pacemaker", "/run"];
+/// Where the daemons keep the configuration, their logs, their state and the buffers of their connections.
+const DIRECTORIES: [&str; 4] =
+    ["/var/lib/pacemaker", "/var/log/pacemaker", "/run", qb::SHARED_MEMORY_DIRECTORY];
 const FREE_BYTES_MIN: u64 = 1 << 20;
 
 /// It has a thread of its own, because a disk or Corosync may hang.
