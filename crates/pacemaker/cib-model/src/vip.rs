@@ -133,6 +133,9 @@ pub fn warning_attribute(check: &str) -> String {
     format!("{check}-warning")
 }
 
+/// The warning or the reason of a link check begins with this while `--on-gain` fails.
+pub const GAIN_FAILURE: &str = "the command for the gain has failed";
+
 /// A fault despite which a virtual IP may be of use, from the least serious one. The nodes exchange the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Impairment {

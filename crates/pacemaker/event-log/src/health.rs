@@ -3,6 +3,7 @@
 use std::fmt;
 
 use base::{Text, text};
+use cib_model::vip::GAIN_FAILURE;
 use serde::{Deserialize, Serialize};
 
 use crate::one_line;
@@ -219,6 +220,14 @@ impl Problem {
                 "{id} has a failure that is configured to be ignored",
                 "{id} tiene un fallo que se ignora por configuración"
             ),
+            Reason::CheckFailed { .. }
+                if self.detail.as_ref().is_some_and(|it| it.contains(GAIN_FAILURE)) =>
+            {
+                text!(
+                    "the --on-gain command of {id} failed on {node}",
+                    "el comando de --on-gain de {id} falló en {node}"
+                )
+            }
             Reason::CheckFailed { .. } => {
                 text!("the check of {id} failed on {node}", "la comprobación de {id} falló en {node}")
             }

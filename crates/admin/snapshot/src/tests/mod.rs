@@ -594,6 +594,11 @@ fn the_remedy_for_an_unhealthy_node_shows_its_health_attributes() {
 
 /// A lone node on which the link check of a virtual IP fails.
 fn failed_link(impairment: &str) -> Snapshot {
+    link_result("0", "impairment", impairment)
+}
+
+/// A lone node whose link check has this level, and one further attribute.
+fn link_result(level: &str, suffix: &str, value: &str) -> Snapshot {
     let mut parts = String::new();
     for (id, provider, agent) in
         [("v", "heartbeat", "IPaddr2"), ("v-hook", "relevo", "vip-hook"), ("v-link", "relevo", "healthcheck")]
@@ -606,8 +611,8 @@ fn failed_link(impairment: &str) -> Snapshot {
     let ban = "<rsc_location id='relevo-v' rsc='v'><rule id='vr' score='-INFINITY'>\
         <expression id='ve' attribute='v-link' operation='eq' value='0'/></rule></rsc_location>";
     let attributes = format!(
-        "</lrm><transient_attributes id='1'><instance_attributes id='t'><nvpair id='t1' name='v-link' value='0'/>\
-         <nvpair id='t2' name='v-link-impairment' value='{impairment}'/></instance_attributes></transient_attributes>"
+        "</lrm><transient_attributes id='1'><instance_attributes id='t'><nvpair id='t1' name='v-link' value='{level}'/>\
+         <nvpair id='t2' name='v-link-{suffix}' value='{value}'/></instance_attributes></transient_attributes>"
     );
     let cib = alone().replace("</resources><constraints>", &format!("{parts}</resources><constraints>{ban}"));
     of_text(&cib.replace("</lrm>", &attributes), &Outside::default())
@@ -623,6 +628,15 @@ fn a_failed_hook_is_no_fault_of_the_network() {
     let snapshot = failed_link("3");
     assert_finding(&snapshot, &["repair the --on-gain command on n1", "pcs resource refresh v-hook"]);
     assert!(!snapshot.health.primitives["v"].place.may_run_elsewhere);
+}
+
+#[test]
+fn the_first_failure_of_a_hook_is_no_failed_check() {
+    let snapshot = link_result("1000", "warning", "the command for the gain has failed: exit status 1");
+    assert_finding(
+        &snapshot,
+        &["the --on-gain command of v failed on n1", "repair the --on-gain command on n1"],
+    );
 }
 
 #[test]
