@@ -106,6 +106,14 @@ pub fn is_known_to_run(agent: &Agent, instance: &str) -> bool {
     agent.name == vip_notify::AGENT.name && network_watcher::is_doing(network_watcher::Duty::Notify, id)
 }
 
+/// The running process that works for a resource, and that its recurring monitor would replace. This never blocks.
+pub fn watcher_pid(agent: &Agent, instance: &str) -> Option<i32> {
+    if agent.name == healthcheck::AGENT.name {
+        return healthcheck::watcher_pid(environment::resource_id(instance));
+    }
+    (agent.name == vip_notify::AGENT.name).then(network_watcher::pid)?
+}
+
 /// A program's entry point: takes the arguments after its name and returns an exit status.
 pub type Entry = fn(Vec<OsString>) -> i32;
 

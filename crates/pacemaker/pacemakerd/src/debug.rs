@@ -73,6 +73,7 @@ pub fn of_input(input: &Input) -> DebugLine {
         Input::FenceAgentEnd { run, ended } => {
             (FENCED, format!("Fence agent run {run} completed: {:?}", ended.end))
         }
+        Input::WatcherGone(resource) => (EXECD, format!("The process of {resource} has exited")),
         Input::AddressesGone(gone) => (EXECD, format!("Addresses removed from this host: {gone:?}")),
         Input::Saved { number, .. } => (BASED, format!("CIB state {number} was written to disk")),
         _ => return None,

@@ -91,6 +91,9 @@ impl Daemon {
         for ended in self.runner.ready(&self.poller, token) {
             self.agent_ended(ended);
         }
+        for resource in self.runner.take_unwatched() {
+            self.handle_input(Input::WatcherGone(resource));
+        }
         self.review_saved_state();
     }
 

@@ -11,8 +11,9 @@ pub mod records;
 mod refusal;
 pub mod secrets;
 pub mod state_file;
+mod watchers;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
@@ -32,6 +33,7 @@ use crate::command::{OCF_REASON, own_agent};
 use crate::preparation::{Prepared, prepare};
 use crate::process::Handle;
 use crate::records::{Call, Record};
+use crate::watchers::Watchers;
 
 /// How long a monitor has to exit after it was killed.
 const EXIT_WAIT: Duration = Duration::from_secs(5);
@@ -161,6 +163,7 @@ pub struct Runner {
     preparations: Jobs<u64, Result<Prepared, Finish>>,
     /// The waits for killed monitors, by a token of the process. Each says whether its process has outlived [`EXIT_WAIT`].
     kills: Jobs<u64, bool>,
+    watchers: Watchers,
     jobs_token: u64,
     running: BTreeMap<i32, Running>,
     tokens: BTreeMap<u64, i32>,
@@ -191,6 +194,7 @@ impl Runner {
             requested: BTreeMap::new(),
             preparations: Jobs::new(poller, first_token)?,
             kills: Jobs::new(poller, first_token)?,
+            watchers: Watchers::new(poller, first_token)?,
             jobs_token: first_token,
             running: BTreeMap::new(),
             tokens: BTreeMap::new(),
@@ -260,6 +264,7 @@ impl Runner {
         if !secrets::are_used(&operation)
             && let Some(finish) = run_instant(&operation)
         {
+            self.watchers.follow(&operation);
             return Some(finish);
         }
 
@@ -298,6 +303,7 @@ impl Runner {
     fn launch(&mut self, poller: &Poller, call: &InheritedAgent, prepared: Prepared) -> Option<Finish> {
         let Prepared { operation, spawn, is_init_script } = prepared;
         if let Some(finish) = run_instant(&operation) {
+            self.watchers.follow(&operation);
             return Some(finish);
         }
 
@@ -370,11 +376,17 @@ impl Runner {
     /// Handles a token of the poller; returns the calls that have ended.
     pub fn ready(&mut self, poller: &Poller, token: u64) -> Vec<Ended> {
         if token == self.jobs_token {
+            self.watchers.collect_exits();
             let mut ended = self.launch_prepared(poller);
             ended.extend(self.abandon_unkillable(poller));
             return ended;
         }
         Vec::from_iter(self.process_ready(poller, token))
+    }
+
+    /// The resources whose built-in agent has lost its process since the last call. Their monitors replace it.
+    pub fn take_unwatched(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.watchers.unwatched)
     }
 
     fn process_ready(&mut self, poller: &Poller, token: u64) -> Option<Ended> {
@@ -413,6 +425,7 @@ impl Runner {
     }
 
     fn ended(&mut self, call_id: i32, running: Running, exit: AgentExit) -> Ended {
+        self.watchers.follow(&running.operation);
         self.reported.extend(running.record);
         Ended::new(call_id, running.operation, exit, running.is_init_script)
     }

@@ -3,6 +3,7 @@
 mod beside_keepalived;
 mod brief_outages;
 mod hooks;
+mod host_faults;
 mod members;
 mod migration;
 mod network;

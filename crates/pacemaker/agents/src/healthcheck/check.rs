@@ -1,6 +1,6 @@
 //! HTTP, TCP and program checks.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::str::FromStr;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
 
-use super::response::{Response, require_success};
+use super::response::{BadStatus, Response, require_success};
 use crate::command_line::{CommandLine, InvalidCommand};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,6 +41,19 @@ enum Failure {
     Final(io::Error),
     /// The server has accepted the connection, but has not answered over TLS.
     Tls(io::Error),
+}
+
+/// The result of an HTTP check at another address than that of its URL.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Answer {
+    Passed,
+    /// No connection was accepted.
+    Closed,
+    /// A connection was accepted, but the response was not complete in time.
+    TimedOut,
+    Status(u16),
+    /// The response is not HTTP, or the connection has ended without one.
+    Invalid,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -115,15 +128,22 @@ impl Check {
             Check::Server(server) => server,
         };
 
-        let began = Instant::now();
-        let result = runtime()?.block_on(async { tokio::time::timeout(timeout, server.ask()).await });
+        let deadline = Instant::now() + timeout;
+        let stream = run_until(deadline, server.connect())??;
+        server.ask(stream, deadline)
+    }
 
-        match result? {
-            Ok(()) => Ok(()),
-            Err(Failure::Final(error)) => Err(error),
-            Err(Failure::Tls(error)) => server.ask_with_curl(error, timeout.saturating_sub(began.elapsed())),
+    /// The server of an HTTP or HTTPS check.
+    pub(crate) fn web_server(&self) -> Option<&Server> {
+        match self {
+            Check::Server(server) if server.protocol != Protocol::Tcp => Some(server),
+            _ => None,
         }
     }
+}
+
+fn run_until<T>(deadline: Instant, work: impl Future<Output = T>) -> io::Result<T> {
+    Ok(runtime()?.block_on(async { tokio::time::timeout_at(deadline.into(), work).await })?)
 }
 
 /// It is never dropped, because that would wait for a name lookup, which cannot be cancelled.
@@ -190,8 +210,39 @@ impl Server {
         TcpStream::connect(addresses.as_slice()).await
     }
 
-    async fn ask(&self) -> Result<(), Failure> {
-        let stream = self.connect().await.map_err(Failure::Final)?;
+    /// Whether the URL names the host that runs the check, or one of these virtual IPs. It waits for a name lookup.
+    pub(crate) fn is_on_holder(&self, virtual_ips: &[IpAddr]) -> bool {
+        let is_holder = |ip: IpAddr| ip.is_loopback() || ip.is_unspecified() || virtual_ips.contains(&ip);
+        let found = (self.host.as_str(), self.port).to_socket_addrs();
+        found.is_ok_and(|mut addresses| addresses.any(|address| is_holder(address.ip())))
+    }
+
+    /// Sends the request to another address. The port, the `Host` header and the name for TLS remain those of the URL.
+    pub(crate) fn ask_at(&self, ip: IpAddr, timeout: Duration) -> Answer {
+        let Ok(Ok(stream)) = run_until(Instant::now() + timeout, TcpStream::connect((ip, self.port))) else {
+            return Answer::Closed;
+        };
+        let Err(error) = self.ask(stream, Instant::now() + timeout) else { return Answer::Passed };
+
+        match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+            Some(BadStatus(status)) => Answer::Status(*status),
+            None if error.kind() == io::ErrorKind::TimedOut => Answer::TimedOut,
+            None => Answer::Invalid,
+        }
+    }
+
+    fn ask(&self, stream: TcpStream, deadline: Instant) -> io::Result<()> {
+        let peer = stream.peer_addr();
+        match run_until(deadline, self.exchange(stream))? {
+            Ok(()) => Ok(()),
+            Err(Failure::Final(error)) => Err(error),
+            Err(Failure::Tls(error)) => {
+                self.ask_with_curl(peer?, error, deadline.saturating_duration_since(Instant::now()))
+            }
+        }
+    }
+
+    async fn exchange(&self, stream: TcpStream) -> Result<(), Failure> {
         let verdict = match self.protocol {
             Protocol::Tcp => Ok(()),
             Protocol::Http => self.get(stream).await.map_err(Failure::Final)?.judge().await,
@@ -212,9 +263,10 @@ impl Server {
     }
 
     /// rustls lacks CBC ciphers, RSA and DHE key exchange, renegotiation and some key types. The system's curl has them.
-    fn ask_with_curl(&self, tls_error: io::Error, timeout: Duration) -> io::Result<()> {
+    fn ask_with_curl(&self, peer: SocketAddr, tls_error: io::Error, timeout: Duration) -> io::Result<()> {
         let curl = Spawn::new("curl")
             .args(["--disable", "--silent", "--insecure", "--globoff", "--noproxy", "*"])
+            .args(["--connect-to", &format!("::{peer}")])
             .args(["--output", "/dev/null", "--write-out", "%{http_code}", "--url", &self.url]);
         let finished = curl.run(timeout).map_err(|error| match error {
             RunError::TimedOut(_) => io::ErrorKind::TimedOut.into(),

@@ -17,18 +17,19 @@ use std::ops::RangeInclusive;
 use std::time::{Duration, SystemTime};
 
 use base::{OcfExit, Task};
+pub(crate) use check::Answer;
 pub use check::{Check, InvalidCheck};
 use cib_model::vip::Level;
 use network::Network;
 pub use network::own_addresses;
-use process::Process;
+use process::{Process, unpublished_path};
 pub use verdict::stable_attribute;
 use verdict::{Manager, Verdict};
 
 use crate::environment::{Described, metadata};
 use crate::network_watcher::{self, Duty};
 use crate::systemd::ShutdownOrder;
-use crate::{Agent, Outcome, Parameters};
+use crate::{Agent, Outcome, Parameters, log};
 
 pub const AGENT: Agent = Agent {
     name: "healthcheck",
@@ -49,6 +50,10 @@ pub const TIMES_MS: RangeInclusive<u32> = 10..=3_600_000;
 const WATCH: &str = "watch";
 const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(5);
 const HUNG: &str = "the process that runs the checks does not respond";
+const UNPUBLISHED: &str =
+    "the check fails, but its result cannot be published; check the free space in /dev/shm and /run";
+/// A watcher tries again within this time to publish a result.
+const PUBLICATION_WAIT: Duration = tracker::IDLE_PAUSE.saturating_add(Duration::from_secs(1));
 
 pub(crate) struct Config {
     pub id: String,
@@ -56,12 +61,12 @@ pub(crate) struct Config {
     pub trusts_first: bool,
     pub network: Option<Network>,
     unit: Option<String>,
-    check: Option<Check>,
+    pub check: Option<Check>,
     user: Option<String>,
     stable_after: Option<Duration>,
     pub interval: Duration,
-    timeout: Duration,
-    fall: u32,
+    pub timeout: Duration,
+    pub fall: u32,
     rise: u32,
 }
 
@@ -74,8 +79,8 @@ impl Config {
         self.unit.is_none() && self.check.is_none()
     }
 
-    fn is_published(&self) -> bool {
-        Manager::default().level(&self.id, &self.node).is_some()
+    fn has_lost_result(&self) -> bool {
+        matches!(Manager::default().level(&self.id, &self.node), Ok(None))
     }
 
     pub fn read(parameters: &Parameters) -> Result<Config, String> {
@@ -147,7 +152,12 @@ pub(crate) fn may_restore(ip: std::net::IpAddr) -> bool {
 }
 
 pub(crate) fn is_known_to_run(id: &str) -> bool {
-    network_watcher::is_doing(Duty::Link, id) || Process::of(id).is_working()
+    let is_working = network_watcher::is_doing(Duty::Link, id) || Process::of(id).is_working();
+    is_working && !unpublished_path(id).exists()
+}
+
+pub(crate) fn watcher_pid(id: &str) -> Option<i32> {
+    if Duty::Link.is_assigned(id) { network_watcher::pid() } else { Process::of(id).running_pid() }
 }
 
 fn run(action: &Task, parameters: &Parameters) -> Outcome {
@@ -157,9 +167,20 @@ fn run(action: &Task, parameters: &Parameters) -> Outcome {
         _ if action.as_str() == network_watcher::ACTION => network_watcher::run(parameters),
         (Task::Stop, _) => stop(&process, parameters),
         (Task::Monitor | Task::Status, config) => match (process.is_running(), config) {
+            (Ok(false), Ok(config))
+                if process.is_started() && !parameters.is_probe() && !config.is_link_check() =>
+            {
+                // A failure of the monitor would withdraw the result, and restart what depends on the check.
+                log::notice(id, "replacing the process, which has exited");
+                start(&process, &config, true)
+            }
             (Ok(false), _) if !Duty::Link.is_assigned(id) => return Outcome::of(OcfExit::NOT_RUNNING),
-            (Ok(_), Ok(config)) if config.is_link_check() => monitor_link(&process, &config, parameters),
-            (Ok(true), Ok(config)) => monitor(&process, &config, parameters.is_probe()),
+            (Ok(_), Ok(config)) if config.is_link_check() => {
+                monitor_link(&process, &config, parameters).and_then(|()| verify_publication(id))
+            }
+            (Ok(true), Ok(config)) => {
+                monitor(&process, &config, parameters.is_probe()).and_then(|()| verify_publication(id))
+            }
             (other, _) => other.map(drop),
         },
         (_, Err(reason)) => return Outcome::because(OcfExit::NOT_CONFIGURED, reason),
@@ -174,9 +195,19 @@ fn run(action: &Task, parameters: &Parameters) -> Outcome {
     Outcome::of_result(result)
 }
 
+/// Fails while the cluster does not know that the check fails. A stale result of a check that passes fails nothing.
+fn verify_publication(id: &str) -> io::Result<()> {
+    let marker = unpublished_path(id);
+    if marker.exists() {
+        // The controller may have been restarting.
+        std::thread::sleep(PUBLICATION_WAIT);
+    }
+    if marker.exists() { Err(io::Error::other(UNPUBLISHED)) } else { Ok(()) }
+}
+
 fn monitor_link(process: &Process, config: &Config, parameters: &Parameters) -> io::Result<()> {
     // Earlier releases ran a process for each link check.
-    if process.is_running()? || parameters.is_probe() && !config.is_published() {
+    if process.is_running()? || parameters.is_probe() && config.has_lost_result() {
         network_watcher::assign(Duty::Link, &parameters.with("trust_first", "true"))?;
         return process.stop();
     }
@@ -192,7 +223,7 @@ fn start(process: &Process, config: &Config, is_replacement: bool) -> io::Result
 
 fn monitor(process: &Process, config: &Config, is_probe: bool) -> io::Result<()> {
     // A probe may follow a restart of the cluster, which loses the attributes. A new watcher publishes them at once.
-    if is_probe && !config.is_published() || process.is_outdated() {
+    if is_probe && config.has_lost_result() || process.is_outdated() {
         process.stop()?;
         return start(process, config, true);
     }
@@ -202,8 +233,9 @@ fn monitor(process: &Process, config: &Config, is_probe: bool) -> io::Result<()>
 
     let mut verdict = Verdict::default();
     verdict.record(Level::Failed, Some(HUNG.into()), SystemTime::now());
-    // The failure of the monitor replaces the watcher in any case.
-    let _ = Manager::default().send(&verdict.changes(&config.id, None));
+    if let Err(error) = Manager::default().send(&verdict.changes(&config.id, None)) {
+        log::warning(&config.id, &format!("cannot publish the result: {error}"));
+    }
     Err(io::Error::other(HUNG))
 }
 
@@ -215,14 +247,26 @@ fn stop(process: &Process, parameters: &Parameters) -> io::Result<()> {
         ShutdownOrder::new(unit, id).remove();
     }
 
-    // A failed stop would get the node fenced, which is worse than a stale attribute. So neither an error nor a slow
-    // attribute manager may fail it.
-    let (done, finished) = std::sync::mpsc::channel();
-    let id = id.to_string();
-    let _ = std::thread::Builder::new()
-        .spawn(move || done.send(Manager::default().send(&Verdict::default().changes(&id, None)).is_ok()));
-    let _ = finished.recv_timeout(WITHDRAW_TIMEOUT);
+    // There is usually no such file.
+    let _ = std::fs::remove_file(unpublished_path(id));
+
+    // A failed stop would get the node fenced, which is worse than a stale attribute.
+    if let Err(error) = withdraw(id) {
+        log::warning(id, &format!("cannot withdraw the result: {error}"));
+    }
     Ok(())
+}
+
+/// Removes the attributes of a check, and waits at most [`WITHDRAW_TIMEOUT`] for a slow attribute manager.
+fn withdraw(id: &str) -> io::Result<()> {
+    let (done, finished) = std::sync::mpsc::channel();
+    let changes = Verdict::default().changes(id, None);
+    std::thread::Builder::new().spawn(move || {
+        // The stop may have given up waiting.
+        let _ = done.send(Manager::default().send(&changes));
+    })?;
+
+    finished.recv_timeout(WITHDRAW_TIMEOUT).map_err(io::Error::other)?.map_err(io::Error::other)
 }
 
 fn describe() -> String {

@@ -43,6 +43,11 @@ pub(super) fn announced_addresses() -> Vec<IpAddr> {
     all
 }
 
+/// It exists while a check fails and the cluster has not been told. It is empty, so that it fits into a full file system.
+pub(super) fn unpublished_path(id: &str) -> PathBuf {
+    Path::new(DIRECTORY).join(format!("{id}.unpublished"))
+}
+
 /// Ends the wait of [`Process::start`].
 pub(crate) fn report_ready() {
     // After a slow first check, the start no longer waits for this.
@@ -86,6 +91,15 @@ impl Process {
 
     fn pid(&self) -> Option<i32> {
         fs::read_to_string(&self.pid_file).ok()?.parse().ok().filter(|pid| *pid > 1)
+    }
+
+    pub fn running_pid(&self) -> Option<i32> {
+        self.pid().filter(|_| self.is_running().unwrap_or(false))
+    }
+
+    /// Whether it has been started and not stopped since, even if it has exited.
+    pub fn is_started(&self) -> bool {
+        self.pid_file.exists()
     }
 
     pub fn is_running(&self) -> io::Result<bool> {
@@ -169,6 +183,7 @@ impl Process {
 
         // The watcher may never have run.
         let _ = fs::remove_file(self.pid_file.with_extension(ADDRESSES_EXTENSION));
+        let _ = fs::remove_file(&self.pid_file);
         Ok(())
     }
 }

@@ -27,8 +27,13 @@ pub struct Response<S> {
     status: u16,
 }
 
+/// A status that is neither a success nor a redirection.
+#[derive(Debug, thiserror::Error)]
+#[error("HTTP status {0}")]
+pub(super) struct BadStatus(pub u16);
+
 pub(super) fn require_success(status: u16) -> io::Result<()> {
-    if (200..400).contains(&status) { Ok(()) } else { Err(io::Error::other(format!("HTTP status {status}"))) }
+    if (200..400).contains(&status) { Ok(()) } else { Err(io::Error::other(BadStatus(status))) }
 }
 
 fn incomplete() -> io::Error {

@@ -6,7 +6,9 @@ use cib_model::vip::Level;
 
 use super::Config;
 use super::level::Counter;
+use super::process::unpublished_path;
 use super::verdict::{Manager, Verdict};
+use crate::log;
 
 /// How often a watcher verifies that the cluster has not lost the node's attributes.
 pub(crate) const AUDIT_INTERVAL: Duration = Duration::from_secs(10);
@@ -23,7 +25,11 @@ pub(crate) struct Tracker {
     pub due: Instant,
     counter: Counter,
     healthy_since: Option<Instant>,
+    /// `None` if it is unknown which attributes the cluster has.
     published: Option<Verdict>,
+    /// The level of the last publication that has succeeded.
+    sent_level: Option<Level>,
+    is_stale: bool,
 }
 
 impl Tracker {
@@ -36,6 +42,8 @@ impl Tracker {
             due: Instant::now(),
             healthy_since: None,
             published: None,
+            sent_level: None,
+            is_stale: false,
         }
     }
 
@@ -67,6 +75,30 @@ impl Tracker {
         self.verdict.is_stable = stability.is_some_and(|(since, needed)| since.elapsed() >= needed);
         self.due = began + self.config.interval;
     }
+
+    /// Leaves a failure that the cluster has not learned of for the monitor to report.
+    fn note_publication(&mut self, error: Option<&pacemaker_client::Error>) {
+        let id = &self.config.id;
+        match error {
+            Some(error) if !self.is_stale => log::warning(id, &format!("cannot publish the result: {error}")),
+            None if self.is_stale => log::notice(id, "the result is published again"),
+            _ => {}
+        }
+        self.is_stale = error.is_some();
+        self.published = error.is_none().then(|| self.verdict.clone());
+        if error.is_none() {
+            self.sent_level = self.verdict.level;
+        }
+
+        let failed = Some(Level::Failed);
+        if self.verdict.level == failed && self.sent_level != failed {
+            // The log has the warning in any case.
+            let _ = std::fs::File::create(unpublished_path(id));
+        } else {
+            // There is usually no such file.
+            let _ = std::fs::remove_file(unpublished_path(id));
+        }
+    }
 }
 
 /// Publishes the verdicts of a watcher's checks.
@@ -87,12 +119,14 @@ impl Publisher {
         let mut sample = trackers.iter().skip(self.audits % turns).step_by(turns);
         let is_lost = sample.any(|tracker| {
             let Config { id, node, .. } = &tracker.config;
-            tracker.published.as_ref().is_some_and(|published| published.level != manager.level(id, node))
+            let Some(published) = &tracker.published else { return false };
+            manager.level(id, node).is_ok_and(|level| level != published.level)
         });
 
         if is_lost {
             for tracker in trackers {
                 tracker.published = None;
+                tracker.sent_level = None;
             }
         }
         self.audits += 1;
@@ -112,10 +146,14 @@ impl Publisher {
             changes.extend(tracker.verdict.changes(&tracker.config.id, tracker.published.as_ref()));
         }
 
-        let is_sent = !changes.is_empty() && manager.send(&changes).is_ok();
-        for tracker in trackers {
-            tracker.published = is_sent.then(|| tracker.verdict.clone());
+        if changes.is_empty() {
+            return false;
         }
-        is_sent
+
+        let result = manager.send(&changes);
+        for tracker in trackers {
+            tracker.note_publication(result.as_ref().err());
+        }
+        result.is_ok()
     }
 }

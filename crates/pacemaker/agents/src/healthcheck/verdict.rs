@@ -45,9 +45,9 @@ impl Manager {
     }
 
     /// The level that the cluster has for a check. The query causes no traffic between the nodes.
-    pub fn level(&mut self, check: &str, node: &str) -> Option<Level> {
-        let values = self.connection().ok()?.query(check, Some(node)).ok()?;
-        values.iter().find_map(|one| Level::of_attribute(one.value.as_deref()?))
+    pub fn level(&mut self, check: &str, node: &str) -> Result<Option<Level>, Error> {
+        let values = self.connection()?.query(check, Some(node))?;
+        Ok(values.iter().find_map(|one| Level::of_attribute(one.value.as_deref()?)))
     }
 }
 

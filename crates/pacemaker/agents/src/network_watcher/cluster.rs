@@ -13,6 +13,8 @@ use cib_model::{constraint, nodes};
 use pacemaker_client::{Cib, Place};
 use xml::Document;
 
+use super::holder_check;
+use crate::Parameters;
 use crate::healthcheck::tracker::AUDIT_INTERVAL;
 
 /// The CIB shows the consequences of an event a little later, so it is read after pauses that double from this one.
@@ -34,6 +36,8 @@ pub(super) struct Peer {
 
 /// A virtual IP, as seen from this node.
 pub(super) struct Service {
+    pub id: String,
+    pub checks: Vec<Parameters>,
     /// The ids of its members and checks.
     pub parts: Vec<String>,
     /// Each with its state on this node, if that is known.
@@ -119,6 +123,8 @@ fn services(cib: &Document, own_node: &str) -> Vec<Service> {
         let allowed = others.iter().filter(|node| !bans.contains(&(vip.leader.id(), **node)));
 
         all.push(Service {
+            id: vip.id.into(),
+            checks: vip.checks.iter().map(|check| holder_check::parameters_of(check.resource)).collect(),
             parts: parts.map(|part| part.id().to_string()).collect(),
             addresses: vip
                 .addresses()

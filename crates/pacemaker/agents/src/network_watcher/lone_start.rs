@@ -4,19 +4,24 @@
 //! node has met the holder, or all peers while no other host serves the address, or finds the address free from the start.
 //! It therefore never delays a failover.
 //!
+//! A holder that fails an HTTP check does not serve. Its addresses count as free, so they are never given back to it.
+//!
 //! If the unknown holder falls silent, this node takes the address. That holder may belong to a cluster from which this node was
 //! removed, and which then fails over too. The two would never meet, so this node gives the address back.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use sys::rtnl::Link;
 
 use super::cluster::{Observer, Service};
+use super::holder_check::{self, Targets};
 use super::holdings::{self, Holdings};
 use crate::healthcheck::network::Interfaces;
 use crate::ipaddr2::served_elsewhere;
+use crate::log;
 
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// An address is free if so many probes in a row get no answer.
@@ -73,6 +78,8 @@ pub(super) struct LoneStart {
     has_ended: bool,
     findings: BTreeMap<IpAddr, Finding>,
     probe_at: Option<Instant>,
+    /// By the id of the virtual IP.
+    holder_checks: BTreeMap<String, JoinHandle<Option<String>>>,
 }
 
 impl LoneStart {
@@ -134,6 +141,9 @@ impl LoneStart {
         for ((.., own), (link, addresses)) in batches {
             self.probe_network(link, addresses, own);
         }
+        for service in services {
+            self.check_holder(service, interfaces, is_due);
+        }
 
         self.findings.retain(|ip, _| services.iter().any(|service| service.interfaces.contains_key(ip)));
         self.probe_at.filter(|_| self.is_waiting())
@@ -153,6 +163,40 @@ impl LoneStart {
             self.findings.insert(ip, next);
         }
         self.probe_at = Some(Instant::now() + PROBE_INTERVAL);
+    }
+
+    /// Frees the addresses of a holder that has failed a check, and otherwise tries the checks again if that is due.
+    fn check_holder(&mut self, service: &Service, interfaces: &Interfaces, is_due: bool) {
+        let mut targets = Targets::new();
+        for (&ip, name) in &service.interfaces {
+            if matches!(self.findings.get(&ip), Some(Finding::Served(_))) {
+                targets.insert(ip, interfaces.place(ip, name.as_deref()).and_then(|(_, own)| own));
+            }
+        }
+
+        let previous = self.holder_checks.remove(&service.id);
+        if targets.is_empty() {
+            return;
+        }
+        if let Some(thread) = previous {
+            if !thread.is_finished() {
+                self.holder_checks.insert(service.id.clone(), thread);
+                return;
+            }
+            if let Ok(Some(check)) = thread.join() {
+                log::warning(
+                    &service.id,
+                    &format!("the host that has the address fails {check}, so it does not serve"),
+                );
+                self.findings.extend(targets.into_keys().map(|ip| (ip, Finding::Free)));
+                return;
+            }
+        }
+
+        // Without a thread, the next probe tries again.
+        if is_due && let Ok(thread) = holder_check::start(&service.checks, targets) {
+            self.holder_checks.insert(service.id.clone(), thread);
+        }
     }
 
     /// Whether a decision depends on the state of the cluster.

@@ -8,6 +8,7 @@ pub(crate) mod duty;
 mod event_loop;
 mod flaps;
 mod gains;
+mod holder_check;
 mod holdings;
 mod link;
 mod lone_start;
@@ -102,6 +103,10 @@ pub(crate) fn is_needed() -> bool {
 
 pub(crate) fn is_doing(duty: Duty, id: &str) -> bool {
     duty.is_assigned(id) && Process::of(NAME).is_working()
+}
+
+pub(crate) fn pid() -> Option<i32> {
+    Process::of(NAME).running_pid()
 }
 
 fn ensure_running(is_replacement: bool) -> io::Result<()> {

@@ -120,6 +120,8 @@ pub enum Input {
     },
     /// The kernel has removed addresses from this host. `None` if it is unknown which.
     AddressesGone(Option<BTreeSet<IpAddr>>),
+    /// The process that a built-in agent has left running for this resource has exited.
+    WatcherGone(String),
     /// This host's network manager will remove a virtual IP because of this configuration file; `None` if it no longer will.
     NetworkForgets(Option<String>),
     /// The value of [`base::INTERFACES_DOWN_ATTRIBUTE`]; `None` once all are up.

@@ -72,6 +72,9 @@ impl Pacemaker {
             Input::AddressesGone(gone) => {
                 self.resources.handle_addresses_gone(&self.shared, &mut effects, gone.as_ref())
             }
+            Input::WatcherGone(resource) => {
+                self.resources.executor().recheck(&resource, now.ms, now.wall_s);
+            }
             Input::Link { link, event } => {
                 self.resources.remotes_mut().handle_link(&self.shared, link, &event)
             }
