@@ -13,6 +13,8 @@
 //! - the recorded host starts path MTU discovery up to 200 ms after a link comes up, fragments messages to the minimum size
 //!   until then (`cut`), and repeats discovery on all links when any host appears; Relevo probes immediately, on that link
 //!   only. Its probes must be among the recorded ones; those too large for the interface are refused in both cases;
+//! - Relevo verifies the MTU while it sends large messages. In a capture without a discovery, its probes must be among those
+//!   of the other captures;
 //! - extra copies on links that appear lossy (`copies`), which receivers drop.
 //!
 //! No capture is compressed: compressed messages are compared in rings with upstream only.
@@ -70,6 +72,8 @@ struct Outcome {
     answers: usize,
     pings: usize,
     probes: usize,
+    /// Our probes in a capture that has none.
+    verifications: BTreeSet<Vec<u8>>,
     turns: usize,
     disputed: usize,
     cut: usize,
@@ -591,7 +595,9 @@ impl Outcome {
         self.probes += ours.len();
         let came_up = |turns: &[Turn]| turns.iter().any(|(_, id, is_up)| *id == host && *is_up);
         let is_due = came_up(&log.turns) && came_up(&place.turns);
-        if ours.iter().any(|plain| !real.contains(plain)) || (ours.is_empty() && is_due) {
+        if real.is_empty() && !is_due {
+            self.verifications.extend(ours.iter().map(|plain| (*plain).clone()));
+        } else if ours.iter().any(|plain| !real.contains(plain)) || (ours.is_empty() && is_due) {
             let (count, own) = (real.len(), ours.len());
             self.differences.push(format!("probes to {host}: {count} recorded, {own} ours"));
         }
@@ -660,6 +666,8 @@ fn play(start: &str, is_sealed: bool, least: (usize, usize)) {
     let crypto = keys.as_ref().map(|keys| Crypto::new(keys).unwrap());
     let mut differences = Vec::new();
     let mut total = Outcome::default();
+    let mut recorded_probes = BTreeSet::new();
+    let mut verifications = BTreeSet::new();
     for file in files(&dir, start) {
         let name = file.file_stem().unwrap().to_string_lossy().into_owned();
         let hosts = if name.contains("-3n") { 3 } else { 2 };
@@ -669,6 +677,8 @@ fn play(start: &str, is_sealed: bool, least: (usize, usize)) {
             .into_iter()
             .map(|d| Recorded { at: d.at, from: id_of(d.from), to: id_of(d.to), plain: open(d.bytes) })
             .collect();
+        let probes = all.iter().filter(|packet| kind(&packet.plain) == "probe");
+        recorded_probes.extend(probes.map(|packet| packet.plain.clone()));
         for node in 1..=hosts {
             for life in lives(&all, node, &deeds(&dir, &name, node)) {
                 let mut outcome = Outcome::default();
@@ -676,6 +686,7 @@ fn play(start: &str, is_sealed: bool, least: (usize, usize)) {
                 let log = log(&dir, &name, node, from, to);
                 let turns = replay(&life, node, hosts, keys.as_ref(), &log, &mut outcome);
                 outcome.compare_turns(&log.turns, &turns, to);
+                verifications.append(&mut outcome.verifications);
                 println!("{name} w{node}: {outcome:?}");
                 total.add(&outcome);
                 differences
@@ -685,6 +696,8 @@ fn play(start: &str, is_sealed: bool, least: (usize, usize)) {
     }
     println!("{total:?}");
     assert!(differences.is_empty(), "{}", differences.join("\n"));
+    assert!(!verifications.is_empty(), "an exception is no longer needed: no MTU was verified");
+    assert!(verifications.is_subset(&recorded_probes), "a probe differs from all recorded ones");
     assert!(total.data >= least.0 && total.answers >= least.1, "too little was compared: {total:?}");
     assert!(total.pings > 50 && total.turns > 20 && total.probes > 5, "too little was compared: {total:?}");
     assert!(
