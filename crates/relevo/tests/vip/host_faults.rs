@@ -100,3 +100,28 @@ fn a_node_that_starts_alone_replaces_a_holder_whose_server_fails() {
         c.ok("nodo2", repair);
     }
 }
+
+#[test]
+fn the_search_for_a_second_holder_draws_no_ipv6_client_to_it() {
+    const IPV6: &str = "fd00::100";
+    if !test_support::has_tools(&["nft"]) {
+        return;
+    }
+    let Some(c) = cluster_over("vip-rival", 2, PATIENT) else { return };
+    for (host, number) in [("nodo1", 1), ("nodo2", 2)] {
+        c.ok(host, "echo 0 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6");
+        c.ok(host, &format!("ip addr add fd00::{number}/64 dev eth0 nodad"));
+    }
+    c.ok("nodo1", &format!("relevo vip add {IPV6} --yes && relevo vip move vip nodo1"));
+
+    // The counter shows whether the second holder has sent any advertisement to all nodes.
+    let count = "ip6 daddr ff02::1 icmpv6 type nd-neighbor-advert counter";
+    c.ok(
+        "nodo2",
+        &format!("nft 'table ip6 f {{ chain out {{ type filter hook output priority 0; {count}; }}; }}'"),
+    );
+    c.ok("nodo2", &format!("ip addr add {IPV6}/64 dev eth0 nodad"));
+    await_listed(&c, "also answers for", 1);
+    let counters = c.ok("nodo2", "nft list table ip6 f");
+    assert!(counters.contains("counter packets 0 "), "{counters}");
+}

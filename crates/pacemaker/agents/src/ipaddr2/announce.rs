@@ -88,7 +88,8 @@ impl Sender {
             return asked;
         }
         // If the probe fails, announcing is the safe choice.
-        let claims = conflict::ask(&self.socket, self.mac, &asked, CLAIM_WAIT).unwrap_or_default();
+        let claims = conflict::ask(&self.socket, self.mac, &asked, conflict::Source::Unspecified, CLAIM_WAIT)
+            .unwrap_or_default();
         claims.into_iter().map(|(ip, _)| ip).collect()
     }
 

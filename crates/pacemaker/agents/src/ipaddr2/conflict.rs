@@ -1,5 +1,5 @@
-//! Finds out whether another host uses an address (RFC 5227 section 2.1, RFC 4862 section 5.4). The probes have no source
-//! address, so they change no neighbour's cache.
+//! Finds out whether another host uses an address (RFC 5227 section 2.1, RFC 4862 section 5.4). The probes never have that
+//! address as their source, so they draw no client to this node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv6Addr};
@@ -17,13 +17,22 @@ use crate::healthcheck::own_addresses;
 const PROBES: u32 = 3;
 const PROBE_WAIT: Duration = Duration::from_millis(100);
 
+/// The source address of an IPv6 probe.
+#[derive(Clone, Copy)]
+pub(super) enum Source {
+    /// The holder answers to all nodes, which directs the clients to it.
+    Unspecified,
+    /// The link-local address that follows from the hardware address. The holder answers to this node only.
+    LinkLocal,
+}
+
 /// The hardware address of another host that answers for `ip` on an Ethernet link. Takes 0.3 s if there is none.
 ///
 /// # Errors
 /// If the probes cannot be sent, for example without root privileges.
 pub fn other_owner(link: &Link, ip: IpAddr) -> sys::Result<Option<String>> {
     for _ in 0..PROBES {
-        if let Some((_, mac)) = answers(link, &[ip])?.pop_first() {
+        if let Some((_, mac)) = answers(link, &[ip], Source::Unspecified)?.pop_first() {
             return Ok(Some(mac));
         }
     }
@@ -45,14 +54,14 @@ pub fn rivals(addresses: &[IpAddr]) -> sys::Result<BTreeMap<IpAddr, String>> {
             let fits = |address: &&Address| address.index == link.index && address.ip.is_ipv4() == is_ipv4;
             let mut held: Vec<IpAddr> = assigned.iter().filter(fits).map(|address| address.ip).collect();
             held.retain(|ip| addresses.contains(ip));
-            let mut claims = answers(link, &held)?;
+            let mut claims = answers(link, &held, Source::LinkLocal)?;
 
             // A proxy, as in the network of a cloud, answers for the node's own address as well.
             if !claims.is_empty()
                 && let Some(control) =
                     own.iter().copied().filter(fits).find(|own| !addresses.contains(&own.ip))
             {
-                let proxies = answers(link, &[control.ip])?;
+                let proxies = answers(link, &[control.ip], Source::LinkLocal)?;
                 claims.retain(|(_, mac)| proxies.iter().all(|(_, proxy)| proxy != mac));
             }
             found.extend(claims);
@@ -74,12 +83,12 @@ pub(crate) fn served_elsewhere(
     /// A peer is unlikely to have all of the addresses that differ from a virtual IP in these bits.
     const CONTROL_BITS: [u8; 3] = [3, 13, 54];
 
-    let mut claims = answers(link, addresses)?;
+    let mut claims = answers(link, addresses, Source::Unspecified)?;
     let Some(&(first, _)) = claims.first() else { return Ok(BTreeMap::new()) };
 
     let mut others = CONTROL_BITS.map(|bits| adjacent(first, bits)).to_vec();
     others.retain(|ip| !addresses.contains(ip) && Some(*ip) != own);
-    let controls = answers(link, &Vec::from_iter(others.iter().copied().chain(own)))?;
+    let controls = answers(link, &Vec::from_iter(others.iter().copied().chain(own)), Source::Unspecified)?;
     claims.retain(|(_, mac)| {
         let answers_for = |ip: &IpAddr| controls.contains(&(*ip, mac.clone()));
         let is_proxy = own.iter().any(answers_for) || others.len() > 1 && others.iter().all(answers_for);
@@ -93,24 +102,25 @@ pub(crate) fn served_elsewhere(
 }
 
 /// Probes addresses of one family, and returns those that another host claims, with its hardware address.
-fn answers(link: &Link, addresses: &[IpAddr]) -> sys::Result<BTreeSet<(IpAddr, String)>> {
+fn answers(link: &Link, addresses: &[IpAddr], source: Source) -> sys::Result<BTreeSet<(IpAddr, String)>> {
     let Ok(mac) = <[u8; 6]>::try_from(link.mac.as_slice()) else { return Ok(BTreeSet::new()) };
     let Some(first) = addresses.first().filter(|_| !link.is_loopback()) else { return Ok(BTreeSet::new()) };
 
     let socket = FrameSocket::open(link.index, if first.is_ipv4() { ETHERTYPE_ARP } else { ETHERTYPE_IPV6 })?;
-    ask(&socket, mac, addresses, PROBE_WAIT)
+    ask(&socket, mac, addresses, source, PROBE_WAIT)
 }
 
 pub(super) fn ask(
     socket: &FrameSocket,
     mac: [u8; 6],
     addresses: &[IpAddr],
+    source: Source,
     wait: Duration,
 ) -> sys::Result<BTreeSet<(IpAddr, String)>> {
     let mut found = BTreeSet::new();
     let own = Rtnl::open()?.links()?;
     for ip in addresses {
-        socket.send(&probe(mac, *ip))?;
+        socket.send(&probe(mac, *ip, source))?;
     }
 
     let deadline = Instant::now() + wait;
@@ -130,7 +140,12 @@ pub(super) fn ask(
     Ok(found)
 }
 
-fn probe(mac: [u8; 6], ip: IpAddr) -> Vec<u8> {
+/// The modified EUI-64 format of RFC 4291, appendix A.
+fn link_local([a, b, c, d, e, f]: [u8; 6]) -> Ipv6Addr {
+    Ipv6Addr::from([0xfe, 0x80, 0, 0, 0, 0, 0, 0, a ^ 2, b, c, 0xff, 0xfe, d, e, f])
+}
+
+fn probe(mac: [u8; 6], ip: IpAddr, source: Source) -> Vec<u8> {
     match ip {
         IpAddr::V4(ip) => {
             // A request in which the sender's IP address and the target's hardware address are zero.
@@ -141,7 +156,14 @@ fn probe(mac: [u8; 6], ip: IpAddr) -> Vec<u8> {
             let [.., high, low] = ip.segments();
             let solicited_node = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 1, 0xff00 | high, low);
             let solicitation = [&[135, 0, 0, 0, 0, 0, 0, 0][..], &ip.octets()].concat();
-            icmpv6(mac, Ipv6Addr::UNSPECIFIED, solicited_node, solicitation)
+            match source {
+                Source::Unspecified => icmpv6(mac, Ipv6Addr::UNSPECIFIED, solicited_node, solicitation),
+                Source::LinkLocal => {
+                    // The option has the hardware address to which the answer goes.
+                    let with_option = [&solicitation[..], &[1, 1], &mac].concat();
+                    icmpv6(mac, link_local(mac), solicited_node, with_option)
+                }
+            }
         }
     }
 }
