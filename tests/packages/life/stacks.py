@@ -172,11 +172,8 @@ class Relevo(Stack):
         self.standby().type(f"sudo relevo vip add {' '.join(addresses)} --check {url}")
 
     def remove_address(self, address: str) -> None:
-        host = self.standby()
-        _, screen = host.at_terminal(f"sudo relevo vip remove {address}", answer="no")
-        proposals = re.findall(r"relevo vip add .*", screen)
-        check(proposals and self.holders(), f"the removal of one address did not spare the other:\n{screen}")
-        host.type(f"sudo {proposals[0]}")
+        self.standby().type(f"sudo relevo vip remove {address}")
+        check(self.holders(), "the removal of one address did not spare the other")
 
     def run_on_each_drained(self, command: str) -> None:
         self.members[0].type(f"sudo relevo rolling --run '{command}'")

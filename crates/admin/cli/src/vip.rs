@@ -67,8 +67,7 @@ const ID: Opt = Opt::single("id", "ID", "The id of the resource (default: vip)")
 const FAST: Opt =
     Opt::flag("fast", "Use the shortest timeouts; a node that is silent for 225 ms counts as failed");
 const QUORUM: Opt = Opt::flag("quorum", "Serve only where a majority of the nodes is in contact");
-const NO_QUORUM: Opt =
-    Opt::flag("no-quorum", "Serve while any node runs (default for a new address without fencing)");
+const NO_QUORUM: Opt = Opt::flag("no-quorum", "Serve while any node runs, even if a dependent needs quorum");
 const FORCE: Opt =
     Opt::flag("force", "Continue despite a failing check, an address in use, or a refused directive");
 const DRY_RUN: Opt = Opt::flag("dry-run", "Only run the checks and print the commands");
@@ -146,7 +145,7 @@ pub(crate) const COMMAND: Command = Command {
         },
         Form {
             usage: "remove ADDRESS|ID",
-            about: Some("Remove a virtual IP with all its addresses"),
+            about: Some("Remove one address, or by its id a whole virtual IP"),
             examples: &["remove 192.0.2.10"],
             options: &[YES],
             run: |call| run(|context| remove(context, call)),
@@ -445,9 +444,6 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String]) -> Outcome {
 }
 
 fn remove(context: &mut Context<'_>, call: &Call) -> Outcome {
-    if call.has(YES) {
-        context.options.give("--yes", "");
-    }
     if cib_model::vip::all(&context.load()?).iter().any(|vip| Request::of(vip).is_fast) {
         // The other nodes are needed only to restore the token timeout, and the operation warns if it cannot.
         let _ = connect(context, &[], false);
@@ -545,6 +541,9 @@ fn list(context: &mut Context<'_>, only: &[String]) -> Outcome {
             let health = if problems.is_empty() { "healthy".into() } else { problems.join("; ") };
             context.output(format!("  {node}: {health}"));
         }
+        if let Some(quorum) = &vip.quorum {
+            context.output(format!("  Quorum: {}", quorum.describe().english));
+        }
         for warning in &vip.warnings {
             context.output(format!("  Warning: {warning}"));
         }
@@ -562,6 +561,9 @@ fn described(cib: xml::Document) -> Vec<serde_json::Value> {
     for vip in vip::list(&snapshot::secrets::masked(cib.into())) {
         let nodes: Vec<_> =
             vip.health.iter().map(|(node, problems)| json!({"name": node, "problems": problems})).collect();
+        let quorum = vip.quorum.map(|quorum| {
+            json!({"is_needed": quorum.is_needed(), "reason": quorum.reason.name(), "dependents": quorum.dependents})
+        });
         all.push(json!({
             "id": vip.id,
             "addresses": vip.addresses,
@@ -569,6 +571,7 @@ fn described(cib: xml::Document) -> Vec<serde_json::Value> {
             "nodes": nodes,
             "warnings": vip.warnings,
             "command": vip.command,
+            "quorum": quorum,
         }));
     }
     all

@@ -231,12 +231,13 @@ pub(crate) fn explain(
     }
 
     for finding in findings.iter_mut().skip(known) {
-        if let [first, others @ ..] = &finding.resources[..]
-            && *first == finding.subject
-            && !others.is_empty()
-        {
+        let [first, others @ ..] = &finding.resources[..] else { continue };
+        let service = snapshot.health.service_id(first);
+        let others = Vec::from_iter(others.iter().filter(|id| snapshot.health.service_id(id) != service));
+
+        if *first == finding.subject && !others.is_empty() {
             let summary = &finding.summary;
-            let others = Text::list(others);
+            let others = Text::list(&others);
             finding.summary = text!("{summary} (likewise {others})", "{summary:#} (también {others:#})");
         }
     }

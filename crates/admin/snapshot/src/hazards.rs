@@ -6,7 +6,7 @@ use base::{Text, text};
 use cib_model::ClusterOptions;
 use cib_model::renamed::Conflict;
 use cib_model::resource::{Kind, Resource};
-use cib_model::vip::{self, Part, VirtualIp};
+use cib_model::vip::{self, Part, QuorumRules, VirtualIp};
 use fencer::lint::Fix;
 use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
 use scheduler::ClusterState;
@@ -103,8 +103,8 @@ fn unfenced_addresses(cluster: &ClusterState) -> Option<Finding> {
 
     let ids = Vec::from_iter(owners).join(", ");
     let summary = text!(
-        "With requires=nothing, a virtual IP ({ids}) waits neither for quorum nor for fencing, so it can run on two nodes",
-        "Con requires=nothing, una IP virtual ({ids}) no espera al quórum ni al fencing, y puede ejecutarse en dos nodos"
+        "With requires=nothing, a virtual IP ({ids}) does not wait for fencing, so it can run on two nodes",
+        "Con requires=nothing, una IP virtual ({ids}) no espera al fencing, y puede ejecutarse en dos nodos"
     );
     Some(hazard(summary, Remedy::Protect))
 }
@@ -132,7 +132,8 @@ fn vip_settings(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> 
     Some(hazard(summary, Remedy::Protect))
 }
 
-/// The virtual IPs of an unfenced cluster that a single node would not serve, although nobody has asked for that.
+/// The virtual IPs of an unfenced cluster that a single node would not serve, although neither the administrator nor a
+/// dependent asks for that.
 pub fn addresses_bound_to_quorum<'a>(cluster: &'a ClusterState, ring: &RingSettings) -> Vec<VirtualIp<'a>> {
     let options = &cluster.config.options;
     let is_quorate_alone = ring.nodes < 2 || ring.is_two_node && ring.skips_wait_for_all;
@@ -141,7 +142,11 @@ pub fn addresses_bound_to_quorum<'a>(cluster: &'a ClusterState, ring: &RingSetti
     }
 
     let mut all = vip::all(&cluster.config.cib);
-    all.retain(|vip| vip.needs_quorum() && !vip.has_chosen_quorum());
+    all.retain(|vip| vip.has_majority_rule() && vip.chosen_quorum().is_none());
+    if !all.is_empty() {
+        let rules = QuorumRules::new(&cluster.config.cib, cluster.config.settings.now());
+        all.retain(|vip| rules.of(vip).dependents.is_empty());
+    }
     all
 }
 
@@ -189,22 +194,10 @@ pub fn may_hold_data(resource: Resource<'_>) -> bool {
 /// The primitives and bundles that are neither parts of a virtual IP of `relevo vip`, nor the cloned service that one follows.
 pub fn beside_virtual_ips(cib: &Document) -> Vec<Resource<'_>> {
     let all = vip::all(cib);
-    let helpers = vip::helpers(cib);
-    let is_part = |one: Resource<'_>| {
-        // The parts of the legacy layout have no owner.
-        Part::of(one).is_some() || helpers.contains(one.id()) || all.iter().any(|vip| vip.id == one.id())
-    };
-    let is_service = |one: Resource<'_>| {
-        let agent = one.agent();
-        let unit = agent.kind.trim_end_matches(".service");
-        let outermost = one.outermost();
-        outermost.is(Kind::Clone)
-            && !outermost.is_promotable()
-            && all.iter().any(|vip| vip.unit() == Some(unit))
-    };
+    let is_own = |one: Resource<'_>| Part::of(one).is_some() || all.iter().any(|vip| vip.owns(one));
 
     let resources = Resource::all(cib).filter(|one| one.is(Kind::Primitive) || one.is(Kind::Bundle));
-    resources.filter(|one| !is_part(*one) && !is_service(*one)).collect()
+    resources.filter(|one| !is_own(*one)).collect()
 }
 
 /// The hazard that fencing has with this token timeout, if any.

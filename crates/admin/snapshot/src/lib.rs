@@ -32,6 +32,7 @@ use base::iso8601::Zone;
 pub use checks::{Check, CheckState};
 use cib_model::nvset::{self, NvSet, SetKind};
 use cib_model::secrets::Secrets;
+use cib_model::vip;
 pub use constraints::{Constraint, Kind, Member};
 pub use digest::Topic;
 use event_log::incident::Incident;
@@ -67,6 +68,9 @@ pub struct Snapshot {
     /// See [`health::serves_without_quorum`].
     #[serde(skip)]
     pub serves_without_quorum: bool,
+    /// The rule of each virtual IP, by its id.
+    #[serde(skip)]
+    pub quorum_rules: BTreeMap<String, vip::Quorum>,
     /// `None` if Corosync was not queried.
     pub votes: Option<Votes>,
     /// Whether `maintenance-mode` is set.
@@ -322,6 +326,7 @@ impl Snapshot {
             has_quorum: (cluster.config.options.has_quorum || root.attr("have-quorum").is_none())
                 && outside.votes.is_none_or(|votes| votes.is_quorate),
             serves_without_quorum: health::serves_without_quorum(cluster),
+            quorum_rules: quorum_rules(cluster),
             votes: outside.votes,
             is_maintenance: cluster.config.options.maintenance_mode,
             is_fencing_off: !cluster.config.options.fencing_enabled,
@@ -426,7 +431,27 @@ impl Snapshot {
         }
     }
 
-    /// The primitives other than fence devices and helpers, and the bundles without a primitive.
+    /// Whether a resource is an address for which another address of its virtual IP stands in lists of services. That is
+    /// the first one, unless a later one is in a worse state.
+    pub fn is_further_address(&self, resource: &Resource) -> bool {
+        let Some((_, addresses)) = self.health.virtual_ip_of(&resource.id) else { return false };
+        let worst = addresses.iter().rev().max_by_key(|id| self.health.services.get(*id));
+        worst != Some(&resource.id)
+    }
+
+    /// The IP address of a resource, or all enabled addresses of its virtual IP.
+    pub fn addresses_of(&self, resource: &Resource) -> Vec<&str> {
+        let own = std::slice::from_ref(&resource.id);
+        let all = self.health.virtual_ip_of(&resource.id).map_or(own, |(_, addresses)| addresses);
+        let is_listed = |id: &&String| {
+            **id == resource.id || self.health.services.get(*id) != Some(&health::Level::Stopped)
+        };
+
+        let primitives = all.iter().filter(is_listed).filter_map(|id| self.health.primitives.get(id));
+        primitives.filter_map(|it| it.place.address.as_deref()).collect()
+    }
+
+    /// The primitives other than fence devices and helpers, and the bundles without a primitive. A virtual IP appears once.
     pub fn services(&self) -> Vec<&Resource> {
         let mut found = Vec::new();
         let mut waiting: Vec<&Resource> = self.resources.iter().rev().collect();
@@ -436,6 +461,7 @@ impl Snapshot {
                 && one.collection != Collection::Group
                 && !one.is_fence_device
                 && !self.is_helper(one)
+                && !self.is_further_address(one)
             {
                 found.push(one);
             }
@@ -463,6 +489,16 @@ impl Snapshot {
         resources::primitives(&self.resources, &mut around, &mut found);
         found
     }
+}
+
+fn quorum_rules(cluster: &ClusterState) -> BTreeMap<String, vip::Quorum> {
+    let all = vip::all(&cluster.config.cib);
+    if all.is_empty() {
+        return BTreeMap::new();
+    }
+
+    let rules = vip::QuorumRules::new(&cluster.config.cib, cluster.config.settings.now());
+    all.iter().map(|vip| (vip.id.into(), rules.of(vip))).collect()
 }
 
 fn has_only_virtual_ips(cib: &Document, health: &Health) -> bool {

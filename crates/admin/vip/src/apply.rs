@@ -375,6 +375,7 @@ fn undo_edits(env: &mut Env<'_>, edits: &[&Edit], before: &Document) -> Result<(
 fn revert(cib: &mut Document, edit: &Edit, before: &Document) -> Result<(), Error> {
     match edit {
         Edit::Create(_) => {}
+        Edit::Replace { from, to } => super::references::restore(cib, from, to, before),
         Edit::Constrain { id, .. } => Edit::Unconstrain(id.clone()).apply(cib)?,
         Edit::Update(changes) => {
             if let Some(resource) = Resource::find(before, &changes.id) {

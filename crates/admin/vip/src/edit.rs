@@ -15,6 +15,8 @@ use cib_model::resource::Resource;
 use cib_model::{Pairs, find, id};
 use xml::{Document, Element, NodeId};
 
+use super::references;
+
 const PIN_SECONDS: i64 = 180;
 
 reports! {
@@ -34,6 +36,11 @@ pub enum Edit {
         tie: Tie,
     },
     Unconstrain(String),
+    /// Gives one address the place of another in the administrator's constraints, tags and groups.
+    Replace {
+        from: String,
+        to: String,
+    },
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -89,6 +96,7 @@ impl Edit {
                 changes.write(cib, primitive);
             }
             Edit::Constrain { id, tie } => tie.append(cib, id)?,
+            Edit::Replace { from, to } => references::replace(cib, from, to),
             Edit::Unconstrain(id) => {
                 let found = constraint::all(cib).find(|one| one.id() == id).map(|one| one.node());
                 if let Some(node) = found {
@@ -248,6 +256,12 @@ impl fmt::Display for Edit {
             }
             Edit::Update(changes) => return write!(f, "pcs resource update {}{changes}", changes.id),
             Edit::Unconstrain(id) => return write!(f, "pcs constraint delete {id}"),
+            Edit::Replace { from, to } => {
+                return write!(
+                    f,
+                    "pcs cluster edit   # replace {from} with {to} in your constraints, tags and groups"
+                );
+            }
             Edit::Constrain { id, tie } => (id, tie),
         };
 

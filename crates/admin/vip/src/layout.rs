@@ -18,7 +18,7 @@ use xml::Document;
 
 use super::edit::{Edit, Primitive, Tie};
 use super::request::{Address, Millis, TimedCheck, Wanted, default_rise};
-use super::{QuorumRule, fast, manage, pairs};
+use super::{QuorumRule, fast, manage, pairs, references};
 
 /// A failed start is tried again after this time.
 const RETRY: (&str, &str) = ("failure-timeout", "60s");
@@ -202,7 +202,7 @@ impl Layout<'_> {
             ties: Vec::new(),
         };
 
-        builder.addresses()?;
+        builder.addresses(existing.as_ref())?;
         builder.service()?;
         builder.checks()?;
         builder.routes()?;
@@ -400,8 +400,10 @@ impl Builder<'_> {
         );
     }
 
-    fn addresses(&mut self) -> Result<(), Error> {
+    fn addresses(&mut self, existing: Option<&VirtualIp<'_>>) -> Result<(), Error> {
         let layout = self.layout;
+        // Each address records the choice, because any of them may become the first.
+        let chosen_quorum = layout.wanted.request.quorum.or(existing.and_then(QuorumRule::chosen_for));
         let mut ids = Vec::new();
         for place in &layout.places {
             let ip = Some(place.address.ip);
@@ -437,22 +439,33 @@ impl Builder<'_> {
 
             let mut primitive = self.primitive(Part::Address, &id, parameters);
             primitive.meta.set(vip::FAST, &layout.saved_token);
-            if let Some(rule) = layout.wanted.request.quorum {
-                primitive.meta.set(vip::QUORUM, if rule == QuorumRule::Majority { "true" } else { "" });
+            if let Some(rule) = chosen_quorum {
+                primitive.meta.set(vip::QUORUM, if rule == QuorumRule::Majority { "true" } else { "false" });
             }
             self.ensure(primitive)?;
             self.addresses.push(id);
         }
 
-        let leader =
-            Resource::all(self.cib).map(Resource::id).find(|id| self.addresses.iter().any(|own| own == id));
-        self.leader = leader.unwrap_or(layout.id).into();
+        let obsolete = self.spare.iter().filter(|one| Part::by_agent(**one) == Some(Part::Address));
+        for from in Vec::from_iter(obsolete.map(|one| one.id().to_string())) {
+            if references::exist(self.cib, &from) {
+                self.edit(Edit::Replace { from, to: self.first_address() })?;
+            }
+        }
+
+        self.leader = self.first_address();
         for id in self.addresses.clone() {
             if id != self.leader {
                 self.colocate(&id);
             }
         }
         Ok(())
+    }
+
+    /// Of the addresses that stay, the first in the configuration.
+    fn first_address(&self) -> String {
+        let mut all = Resource::all(self.cib).map(Resource::id);
+        all.find(|id| self.addresses.iter().any(|own| own == id)).unwrap_or(self.layout.id).into()
     }
 
     fn service(&mut self) -> Result<(), Error> {

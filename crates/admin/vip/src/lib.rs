@@ -21,6 +21,7 @@ mod notes;
 mod place;
 mod plan;
 mod quorum;
+mod references;
 mod repair;
 mod request;
 mod site;

@@ -5,14 +5,15 @@ use std::net::IpAddr;
 use admin::cluster::conf;
 use admin::procedure::{attempt, without};
 use admin::resource::{self, Delete, MoveAutoclean, State};
-use admin::{Env, Error, ForceFlag, Report, property, reports};
-use cib_model::resource::Resource;
-use cib_model::vip::{self, CheckResult, Level, Part};
+use admin::{Env, Error, property, reports};
+use cib_model::resource::{Kind, Resource};
+use cib_model::vip::{self, CheckResult, Level, Part, Quorum};
 use cib_model::{constraint, nodes, status};
 use xml::Document;
 
 use super::apply::{Detail, is_detail, run_all};
-use super::{Request, SETTLE, fast, layout};
+use super::layout::{Changes, Layout};
+use super::{QuorumRule, Request, SETTLE, Step, fast, layout, place, quorum};
 
 reports! {
     pub(super) enum ManageReport {
@@ -22,7 +23,7 @@ reports! {
         Preferred { node: String } = Other("The address would return to {node}, which it prefers. Repeat 'relevo vip add' with another --prefer, or none"),
         Maintenance = Other("The cluster is in maintenance mode, so it starts and stops nothing. To end that: pcs property set maintenance-mode=false"),
         StillFast = Other("The fast token timeout still applies. To end it: {}", ::status::Remedy::ResetTokenTimeout),
-        RemovesAll { id: String, addresses: String, advice: String } = Other("This removes all addresses of {id}: {addresses}{advice}"),
+        RemovedAddress { ip: String, id: String, others: String } = Other("Removed {ip} from {id}, which keeps {others}"),
         Removed { id: String, addresses: String } = Other("Removed {id} ({addresses})"),
         RemovedRest { ids: String } = Other("Removed {ids}"),
         ServiceKept { id: String } = Other(
@@ -44,6 +45,8 @@ pub struct VirtualIp {
     pub warnings: Vec<String>,
     /// The command that defines it, without secrets; `None` for a plain IPaddr2 resource.
     pub command: Option<String>,
+    /// `None` for a plain IPaddr2 resource.
+    pub quorum: Option<Quorum>,
 }
 
 fn addresses(cib: &Document) -> impl Iterator<Item = (Resource<'_>, IpAddr)> {
@@ -64,18 +67,18 @@ fn ip_of(address: &str) -> Option<IpAddr> {
     address.split(['/', '@']).next()?.parse().ok()
 }
 
+/// The resource of the address that is given by itself or by the id of that resource.
+fn address_named<'a>(cib: &'a Document, name: &str) -> Option<(Resource<'a>, IpAddr)> {
+    addresses(cib).find(|(resource, ip)| resource.id() == name || Some(*ip) == ip_of(name))
+}
+
 /// The id of the virtual IP with this id or address, and its parts unless it is a plain IPaddr2 resource.
 fn find<'a>(cib: &'a Document, name: &str) -> Result<(&'a str, Option<vip::VirtualIp<'a>>), Error> {
-    let ip = ip_of(name);
-    let is_meant = |(resource, own): &(Resource<'_>, IpAddr)| resource.id() == name || Some(*own) == ip;
-
-    if let Some(vip) =
-        vip::all(cib).into_iter().find(|vip| vip.id == name || vip.addresses().any(|one| is_meant(&one)))
-    {
+    let address = address_named(cib, name).map(|(resource, _)| resource.id());
+    if let Some(vip) = vip::find(cib, address.unwrap_or(name)) {
         return Ok((vip.id, Some(vip)));
     }
-    let plain = addresses(cib).find(is_meant).map(|(resource, _)| (resource.id(), None));
-    plain.ok_or_else(|| Error::failed(ManageReport::Unknown { name: name.into() }))
+    address.map(|id| (id, None)).ok_or_else(|| Error::failed(ManageReport::Unknown { name: name.into() }))
 }
 
 pub(super) fn require_no_maintenance(cib: &Document) -> Result<(), Error> {
@@ -166,6 +169,7 @@ fn warnings(cib: &Document, state: &State, vip: &vip::VirtualIp<'_>) -> Vec<Stri
 pub fn list(cib: &Document) -> Vec<VirtualIp> {
     let state = State::of(cib);
     let managed = vip::all(cib);
+    let rules = quorum::present_rules(cib);
 
     let mut all = Vec::new();
     for (resource, ip) in addresses(cib) {
@@ -183,6 +187,7 @@ pub fn list(cib: &Document) -> Vec<VirtualIp> {
                     .collect(),
                 warnings: warnings(cib, &state, vip),
                 command: Some(Request::of(vip).shown_command()),
+                quorum: Some(rules.of(vip)),
             }),
             None => all.push(VirtualIp {
                 id: id.into(),
@@ -191,6 +196,7 @@ pub fn list(cib: &Document) -> Vec<VirtualIp> {
                 health: Vec::new(),
                 warnings: Vec::new(),
                 command: None,
+                quorum: None,
             }),
         }
     }
@@ -240,24 +246,48 @@ fn listed<'a>(addresses: impl Iterator<Item = (Resource<'a>, IpAddr)>) -> String
     addresses.map(|(_, ip)| ip.to_string()).collect::<Vec<_>>().join(", ")
 }
 
-/// Whether to remove a virtual IP that may have more addresses than the named one. A script cannot be asked, and goes on.
-fn is_removal_confirmed(env: &mut Env<'_>, vip: &vip::VirtualIp<'_>, name: &str) -> bool {
-    if vip.addresses().count() < 2 || env.force.has(ForceFlag::Confirm) {
-        return true;
-    }
+/// Removes one of several addresses, as `relevo vip add` with the others would, but without asking the nodes.
+fn remove_address(
+    env: &mut Env<'_>,
+    cib: &Document,
+    vip: &vip::VirtualIp<'_>,
+    ip: IpAddr,
+) -> Result<(), Error> {
+    let mut request = Request::of(vip);
+    request.addresses.retain(|address| ip_of(address) != Some(ip));
+    let mut wanted = request.wanted()?;
+    // A service that the administrator has deleted, or runs in another way, must not be added again.
+    let is_cloned =
+        |unit: &&str| with_unit(cib, unit).is_some_and(|service| service.outermost().is(Kind::Clone));
+    wanted.unit = wanted.unit.filter(is_cloned);
 
-    let mut advice = String::new();
-    if let Some(ip) = ip_of(name) {
-        let mut rest = Request::of(vip);
-        rest.addresses.retain(|address| ip_of(address) != Some(ip));
-        advice = format!("\nTo remove only {ip}, run instead:\n  {}", rest.shown_command());
-    }
-    let risk = ManageReport::RemovesAll { id: vip.id.into(), addresses: listed(vip.addresses()), advice };
-    env.reporter.confirm(&Report::warning(risk)).unwrap_or(true)
+    let layout = Layout {
+        id: vip.id,
+        wanted: &wanted,
+        places: wanted.addresses.iter().map(|address| place::as_configured(vip, address)).collect(),
+        preferred: request.prefer.clone(),
+        saved_token: fast::saved_by(vip).unwrap_or_default().into(),
+        has_fencing: property::in_effect(cib).is_on("fencing-enabled"),
+        quorum: QuorumRule::stored_for(vip),
+        is_unit_running: true,
+        role_checks: Vec::new(),
+        postponed_checks: Vec::new(),
+        converted: None,
+    };
+    let mut changes = Changes::default();
+    layout.build(&mut cib.clone(), &mut changes)?;
+
+    let edits = changes.preparation.into_iter().chain(changes.main);
+    let steps = Vec::from_iter(edits.map(Step::Edit).chain([Step::Delete(changes.obsolete)]));
+    run_all(env, &steps, Detail::Brief, &mut Vec::new())?;
+
+    let others = listed(vip.addresses().filter(|(_, own)| *own != ip));
+    env.info(ManageReport::RemovedAddress { ip: ip.to_string(), id: vip.id.into(), others });
+    Ok(())
 }
 
-/// Removes a virtual IP with all its addresses and other parts, or what is left of one. Its service may have other clients,
-/// and keeps running.
+/// Removes the named address. If that is the last one, or if `name` is the id of a virtual IP, removes the virtual IP with all
+/// its parts, or what is left of one. Its service may have other clients, and keeps running.
 ///
 /// # Errors
 /// If there is no such virtual IP, or it does not stop.
@@ -267,12 +297,17 @@ pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
         Err(_) if !layout::exclusive_parts(&cib, name).is_empty() => (name, None),
         found => found?,
     };
-    if vip.as_ref().is_some_and(|vip| !is_removal_confirmed(env, vip, name)) {
-        return Ok(());
+    if env.store.is_live() {
+        require_no_maintenance(&cib)?;
+    }
+
+    if let Some(vip) = vip.as_ref().filter(|vip| vip.id != name && vip.addresses().count() > 1)
+        && let Some((_, ip)) = address_named(&cib, name)
+    {
+        return remove_address(env, &cib, vip, ip);
     }
 
     if env.store.is_live() {
-        require_no_maintenance(&cib)?;
         // This is first because only the address remembers the earlier timeout.
         let conf = conf::find(env.paths)?;
         let restore = vip.as_ref().and_then(|vip| fast::end(&cib, conf.as_ref(), vip));

@@ -1,6 +1,7 @@
 //! Completes the addresses of a request with what the nodes have reported.
 
 use admin::{Error, reports};
+use cib_model::vip::VirtualIp;
 
 use super::layout::Placed;
 use super::plan::Candidate;
@@ -16,6 +17,19 @@ reports! {
 pub(super) fn addresses(candidate: &Candidate<'_>) -> Result<Vec<Placed>, Error> {
     let given = candidate.wanted.addresses.iter().enumerate();
     given.map(|(index, address)| place(address, index, candidate)).collect()
+}
+
+/// An address of a configured virtual IP, with what its link check has recorded about it.
+pub(super) fn as_configured(vip: &VirtualIp<'_>, address: &Address) -> Placed {
+    let is_listed = |parameter, word: &str| {
+        let lists = vip.checks.iter().filter_map(|check| check.resource.parameter(parameter));
+        lists.flat_map(str::split_whitespace).any(|own| own == word)
+    };
+    Placed {
+        is_configured: address.interface.as_deref().is_some_and(|name| is_listed("configured", name)),
+        is_in_network: is_listed("network", &address.ip.to_string()),
+        address: address.clone(),
+    }
 }
 
 /// Fills in what the user has not given: from the configured address, which then need not restart, or from the nodes.
@@ -43,18 +57,12 @@ fn place(given: &Address, index: usize, candidate: &Candidate<'_>) -> Result<Pla
 
     // A node that has lost its own address just now must not end the check for that.
     let is_unmoved = configured.is_some_and(|configured| configured.interface == address.interface);
-    let is_listed = |parameter, word: &str| {
-        let lists = existing
-            .iter()
-            .flat_map(|vip| &vip.checks)
-            .filter_map(|check| check.resource.parameter(parameter));
-        is_unmoved && lists.flat_map(str::split_whitespace).any(|own| own == word)
-    };
+    let recorded = existing.filter(|_| is_unmoved).map(|vip| as_configured(vip, &address));
     Ok(Placed {
         is_configured: found.iter().all(|place| !place.interface_addresses.is_empty())
-            || address.interface.as_deref().is_some_and(|name| is_listed("configured", name)),
+            || recorded.as_ref().is_some_and(|place| place.is_configured),
         is_in_network: found.iter().all(|place| place.own_address.is_some())
-            || is_listed("network", &given.ip.to_string()),
+            || recorded.is_some_and(|place| place.is_in_network),
         address,
     })
 }

@@ -1,11 +1,15 @@
 //! Whether a virtual IP needs quorum.
 //!
 //! The rule is stored in the resources of each virtual IP, and not in the cluster's quorum settings. Any other resource
-//! therefore still needs quorum, and a change of the nodes does not affect the rule.
+//! therefore still needs quorum, and a change of the nodes does not affect the rule. [`QuorumRules`] derives the rule that is in
+//! force from the stored one and from the dependents.
 
-use admin::{Error, property, reports};
-use cib_model::vip::{self, VirtualIp};
+use admin::{Error, reports};
+use base::Text;
+use base::iso8601::{Moment, Zone};
+use cib_model::vip::{self, QuorumReason, QuorumRules, VirtualIp};
 use serde::{Deserialize, Serialize};
+use xml::Document;
 
 use super::layout::Layout;
 use super::site::Site;
@@ -19,7 +23,8 @@ reports! {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum QuorumRule {
-    /// The addresses are served while any node runs, and so on both sides of a split.
+    /// The addresses are served while any node runs, and so on both sides of a split. Unless the user has chosen this rule, it
+    /// applies only while no dependent needs quorum.
     AnyNode,
     /// They are served only in a partition that has quorum.
     Majority,
@@ -35,10 +40,20 @@ impl QuorumRule {
         match (request.quorum, existing) {
             (Some(QuorumRule::AnyNode), _) if has_fencing => Err(Error::failed(QuorumReport::WithFencing)),
             (Some(rule), _) => Ok(rule),
-            (None, Some(stored)) if stored.needs_quorum() => Ok(QuorumRule::Majority),
+            (None, Some(stored)) => Ok(QuorumRule::stored_for(stored)),
             (None, None) if has_fencing => Ok(QuorumRule::Majority),
-            (None, _) => Ok(QuorumRule::AnyNode),
+            (None, None) => Ok(QuorumRule::AnyNode),
         }
+    }
+
+    pub(super) fn stored_for(vip: &VirtualIp<'_>) -> QuorumRule {
+        if vip.has_majority_rule() { QuorumRule::Majority } else { QuorumRule::AnyNode }
+    }
+
+    /// The rule that an option has given to a configured virtual IP.
+    pub(super) fn chosen_for(vip: &VirtualIp<'_>) -> Option<QuorumRule> {
+        vip.chosen_quorum()
+            .map(|is_needed| if is_needed { QuorumRule::Majority } else { QuorumRule::AnyNode })
     }
 
     pub(super) fn option(self) -> &'static str {
@@ -49,6 +64,13 @@ impl QuorumRule {
     }
 }
 
+pub(super) fn present_rules(cib: &Document) -> QuorumRules<'_> {
+    QuorumRules::new(
+        cib,
+        Moment { epoch_s: sys::clock::now_s(), zone: Zone::Local(sys::clock::utc_offset_s) },
+    )
+}
+
 /// The sentences of a plan that say what a split and the loss of nodes do. With fencing, they have the usual effects.
 pub(super) fn notes(layout: &Layout<'_>, site: &Site) -> Vec<String> {
     let id = layout.id;
@@ -56,20 +78,30 @@ pub(super) fn notes(layout: &Layout<'_>, site: &Site) -> Vec<String> {
         return Vec::new();
     }
 
-    let options = property::in_effect(&site.cib);
-    if options.get("no-quorum-policy").is_some_and(|policy| policy.eq_ignore_ascii_case("ignore")) {
-        return vec![format!(
-            "With no-quorum-policy=ignore, {id} is served while any node runs, and nodes that lose contact can both hold the address."
-        )];
-    }
-    if layout.quorum == QuorumRule::Majority {
-        return vec![majority_note(id, site)];
+    let Some(planned) = vip::find(&site.cib, id) else { return Vec::new() };
+    let quorum = present_rules(&site.cib).of(&planned);
+    let dependents = Text::list(&quorum.dependents).english;
+    match quorum.reason {
+        QuorumReason::Policy => {
+            return vec![format!(
+                "With no-quorum-policy=ignore, {id} is served while any node runs, and nodes that lose contact can both hold the address."
+            )];
+        }
+        QuorumReason::Configured => return vec![majority_note(id, site)],
+        QuorumReason::Dependents => {
+            let cause = format!("A resource that needs quorum depends on {id}: {dependents}.");
+            return vec![cause, majority_note(id, site)];
+        }
+        QuorumReason::Waived | QuorumReason::NoDependents => {}
     }
 
     let mut notes = vec![format!(
         "{id} is served while any node runs, even one that boots alone. The price is that nodes that lose contact can both \
          hold the address; --quorum chooses the majority rule instead."
     )];
+    if !quorum.dependents.is_empty() {
+        notes.push(format!("With --no-quorum, a minority keeps the address without {dependents}."));
+    }
     let service = layout.wanted.unit.and_then(|unit| manage::with_unit(&site.cib, unit));
     if let Some(service) = service.filter(|service| vip::needs_quorum(*service)) {
         let service = service.id();

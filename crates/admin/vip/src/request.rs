@@ -332,7 +332,7 @@ impl Request {
             prefer: vip.preferred_node().map(str::to_string),
             prefer_delay: of_checks("stable_ms").and_then(|text| text.parse().ok()).map(Millis),
             is_fast: fast::saved_by(vip).is_some(),
-            quorum: vip.has_chosen_quorum().then_some(QuorumRule::Majority),
+            quorum: QuorumRule::chosen_for(vip),
             ..Request::default()
         };
         request.add_checks(vip.checks.iter().filter_map(TimedCheck::of).collect());

@@ -94,6 +94,40 @@ fn dropping_the_first_address_does_not_restart_the_second() {
 }
 
 #[test]
+fn the_remaining_address_inherits_the_constraints_tags_and_group_of_a_dropped_one() {
+    let mut cib = cib::empty_cib();
+    add(&mut cib, &request("vip", &["192.0.2.10/24", "192.0.2.11/24"], &[]));
+    let resources = cib_model::find::resources(&mut cib);
+    let group = cib.append_with(resources, "group", &[("id", "site")]);
+    cib.move_to(Resource::find(&cib, "vip").unwrap().node(), group, None);
+    cib.append_with(group, "primitive", &[("id", "app")]);
+    let own = "<rsc_colocation id='near' rsc='vip' with-rsc='db' score='INFINITY'/><rsc_order id='both'>\
+        <resource_set id='s'><resource_ref id='vip'/><resource_ref id='vip-address'/></resource_set></rsc_order>\
+        </constraints><tags><tag id='t'><obj_ref id='vip'/></tag></tags>";
+    let before = Document::parse(&cib.to_text().replace("</constraints>", own)).unwrap();
+
+    let references = |cib: &Document| {
+        let named = ["near", "both", "t", "site"].map(|id| cib_model::id::find(cib, id).unwrap());
+        let values = named.into_iter().flat_map(|one| one.descendants()).flat_map(|one| one.attrs());
+        Vec::from_iter(
+            values
+                .filter(|(name, value)| {
+                    ["id", "rsc"].contains(name) && ["vip", "vip-address", "app"].contains(value)
+                })
+                .map(|(_, value)| value),
+        )
+        .join(" ")
+    };
+    let mut cib = before.clone();
+    add(&mut cib, &request("vip", &["192.0.2.11/24"], &[]));
+    assert_eq!(references(&cib), "vip-address vip-address vip-address vip-address app");
+
+    super::references::restore(&mut cib, "vip", "vip-address", &before);
+    assert_eq!(references(&cib), "vip vip vip-address vip vip app");
+    assert!(Resource::find(&cib, "vip-address").unwrap().parent().is_none());
+}
+
+#[test]
 fn a_shown_request_has_no_secrets_and_cannot_be_stored() {
     let request = |token: &str| Request {
         addresses: vec!["192.0.2.10".into()],
@@ -136,7 +170,7 @@ fn the_quorum_rule_covers_all_parts_and_changes_only_on_request() {
     add(&mut cib, &with(Some(QuorumRule::AnyNode)));
     assert_eq!(needing_quorum(&cib), [""; 0]);
     assert!(add(&mut cib, &with(None)).main.is_empty());
-    assert_eq!(Request::of(&vip::all(&cib)[0]), with(None));
+    assert_eq!(Request::of(&vip::all(&cib)[0]), with(Some(QuorumRule::AnyNode)));
 }
 
 #[test]

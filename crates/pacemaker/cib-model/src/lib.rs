@@ -5,6 +5,7 @@
 
 mod cluster_options;
 pub mod constraint;
+mod dependents;
 pub mod fast_hash;
 pub mod find;
 pub mod id;

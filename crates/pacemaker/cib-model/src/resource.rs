@@ -208,10 +208,19 @@ impl<'a> Resource<'a> {
         nvset::value(self.element, SetKind::Instance, name)
     }
 
-    /// The value that applies to a meta attribute: the resource's own, else that of a parent, else that of `rsc_defaults`.
+    /// The `<template>` that a primitive uses.
+    pub fn template(self) -> Option<Element<'a>> {
+        let id = self.element.attr("template")?;
+        let section = self.element.document().root_element().path(&["configuration", "resources"])?;
+        section.children_named("template").find(|template| template.attr("id") == Some(id))
+    }
+
+    /// The value that applies to a meta attribute: the resource's own, else that of its template, of a parent, or of
+    /// `rsc_defaults`.
     pub fn effective_meta(self, name: &str, input: &RuleInput<'_>) -> Option<&'a str> {
         let defaults = self.element.document().root_element().path(&["configuration", "rsc_defaults"]);
-        let mut owners = [self].into_iter().chain(self.ancestors()).map(Resource::element).chain(defaults);
+        let own = [self.element].into_iter().chain(self.template());
+        let mut owners = own.chain(self.ancestors().map(Resource::element)).chain(defaults);
         owners.find_map(|owner| nvset::effective(owner, SetKind::Meta, name, input))
     }
 
@@ -239,8 +248,8 @@ impl<'a> Resource<'a> {
                 .filter_map(NvPair::value)
         }
         let doc = self.element.document();
-        let template = self.element.attr("template").and_then(|id| doc.root_element().find_id(id));
-        let lists = [self.element].into_iter().chain(template).filter_map(|owner| owner.child("operations"));
+        let lists =
+            [self.element].into_iter().chain(self.template()).filter_map(|owner| owner.child("operations"));
         let lists = lists.filter_map(|list| Some(doc.element(crate::rules::resolve(doc, list.id())?)));
         let stop = lists.flat_map(Element::children).find(|op| op.attr("name") == Some("stop"));
         let mut values: Vec<&str> =

@@ -91,7 +91,12 @@ pub struct Env<'a> {
 impl Env<'_> {
     /// The cluster options, as the scheduler would evaluate them now.
     pub fn options(&self) -> ClusterOptions {
-        ClusterOptions::of(self.cib, Moment { epoch_s: self.wall_s, zone: self.zone })
+        ClusterOptions::of(self.cib, self.moment())
+    }
+
+    /// The time for which rules are evaluated.
+    pub(crate) fn moment(&self) -> Moment {
+        Moment { epoch_s: self.wall_s, zone: self.zone }
     }
 
     /// A cluster option that is a duration, in ms; `None` if it is unset or 0. `names` has its present and former name.

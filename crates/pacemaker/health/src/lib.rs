@@ -22,6 +22,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::Task;
+use cib_model::vip::{self, Part};
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
 pub use facts::{Facts, FailedStop, Votes};
@@ -29,7 +30,7 @@ pub use fencings::{FencingSuccess, NodeFencing};
 pub use nodes::is_in_standby;
 pub use relations::Relations;
 use scheduler::config::{QuorumPolicy, Requires};
-use scheduler::{ClusterState, Schedule};
+use scheduler::{ClusterState, Role, Schedule};
 use serde::Serialize;
 pub use trials::{Trial, Trials};
 
@@ -46,6 +47,8 @@ pub struct Health {
     pub problems: Vec<Problem>,
     /// The primitives that only support a virtual IP, and are no services of their own.
     pub helpers: BTreeSet<String>,
+    /// The resources of each virtual IP's addresses, by its id. The first one stands for the whole.
+    pub virtual_ips: BTreeMap<String, Vec<String>>,
     /// The problems that an administrator has silenced. They do not count.
     pub accepted: Vec<Problem>,
     /// The cluster is small enough for the scheduler to be asked about the loss of each node.
@@ -118,11 +121,17 @@ impl Health {
     pub fn with_trials(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>) -> Health {
         let mut health = Health { is_failover_checked: trials.is_small(), ..Health::default() };
         health.silenced = keys::Silenced::of(&schedule.state.config.cib);
+        for vip in vip::all(&schedule.state.config.cib) {
+            let addresses = vip.parts(Part::Address).map(|address| address.id().to_string());
+            health.virtual_ips.insert(vip.id.into(), addresses.collect());
+        }
+
         services::assess(schedule, facts, trials, &mut health);
         nodes::assess(&schedule.state, facts, &mut health);
         split_risk::assess(&schedule.state, facts, &mut health);
         health.relations = Relations::of(schedule, &health.primitives);
         health.add_unserved_addresses();
+        health.add_virtual_ips();
         health.name_pending_operations(&schedule.state);
 
         health.sort_problems();
@@ -157,6 +166,30 @@ impl Health {
     #[must_use]
     pub fn hides(&self, id: &str) -> bool {
         self.helpers.contains(id) && self.problems_of(id).next().is_none()
+    }
+
+    /// The id of the virtual IP that has this resource as an address, and the resources of all its addresses.
+    #[must_use]
+    pub fn virtual_ip_of(&self, resource: &str) -> Option<(&str, &[String])> {
+        let found =
+            self.virtual_ips.iter().find(|(_, addresses)| addresses.iter().any(|own| own == resource));
+        found.map(|(id, addresses)| (id.as_str(), addresses.as_slice()))
+    }
+
+    /// The id under which displays list a resource: that of its virtual IP if it is an address, and otherwise its own.
+    #[must_use]
+    pub fn service_id<'a>(&'a self, resource: &'a str) -> &'a str {
+        self.virtual_ip_of(resource).map_or(resource, |(id, _)| id)
+    }
+
+    /// A virtual IP keeps its entry when the resource with the same id has been removed.
+    fn add_virtual_ips(&mut self) {
+        for (id, addresses) in &self.virtual_ips {
+            let levels = addresses.iter().filter_map(|address| self.services.get(address));
+            if let Some(&worst) = levels.max() {
+                self.services.entry(id.clone()).or_insert(worst);
+            }
+        }
     }
 
     /// An address serves nobody while the failed clone instance on its node is being restarted.
@@ -283,13 +316,14 @@ pub fn is_reportable(state: &ClusterState, members: &[String]) -> bool {
     has_dc && online.all(|(node, _)| members.iter().any(|name| name.eq_ignore_ascii_case(&node.name)))
 }
 
-/// Whether this is an unfenced cluster of virtual IPs in which nothing needs quorum, so that its loss is no outage.
+/// Whether this is an unfenced cluster of virtual IPs in which nothing that is enabled needs quorum, so that its loss is no outage.
 #[must_use]
 pub fn serves_without_quorum(state: &ClusterState) -> bool {
-    let mut primitives = state.config.resources.iter().filter(|it| it.is_primitive());
+    let enabled = state.config.resources.iter().filter(|it| it.role_limit != Some(Role::Stopped));
+    let mut primitives = enabled.filter(|it| it.is_primitive());
     !state.config.options.fencing_enabled
         && primitives.all(|it| it.requires == Requires::Nothing)
-        && cib_model::vip::parts_without_quorum(&state.config.cib).next().is_some()
+        && vip::parts_without_quorum(&state.config.cib).next().is_some()
 }
 
 fn needs_quorum(state: &ClusterState) -> bool {

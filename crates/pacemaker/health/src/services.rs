@@ -165,6 +165,7 @@ impl Service<'_> {
     fn accept(&self, problem: &Problem, facts: &Facts, health: &mut Health) -> bool {
         let silenced = &health.silenced;
         let mut names = self.lineage();
+        names.extend(Some(health.service_id(self.id)).filter(|id| *id != self.id));
         let mut is_implied = false;
         if problem.reason == Reason::NoFailover {
             // The members of a group fail over together, and their warning has the key of the first.

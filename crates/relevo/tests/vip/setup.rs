@@ -29,9 +29,10 @@ fn a_pair_is_set_up_by_address_and_changed_without_surprises() {
     }
     let Some(c) = stock_hosts("vip-stock", 3) else { return };
     on_both(&c, FIREWALL);
-    let add =
-        "relevo vip add 172.31.0.100 172.31.0.101 --nodes 172.31.0.11,172.31.0.12 --prefer 172.31.0.12 --yes";
+    let add = "relevo vip add 172.31.0.100 172.31.0.101 --nodes 172.31.0.11,172.31.0.12 --prefer 172.31.0.12 --name shop --yes";
     let text = c.ok("nodo1", add);
+    assert!(c.ok("nodo2", "pcs cluster config").contains("Cluster Name: shop"));
+    c.refused(&add.replace("shop", "other"), "pcs cluster rename other");
     assert!(text.contains("is on nodo2.example.com") && !text.contains("pcs resource"), "{text}");
     assert!(c.ok("nodo1", add).contains("nothing to change"), "SSH still serves while the port is closed");
 
@@ -47,7 +48,7 @@ fn a_pair_is_set_up_by_address_and_changed_without_surprises() {
     c.ok("nodo2", &format!("pcs cluster config update {PATIENT}"));
 
     a_node_is_added_or_nothing_changes(&c);
-    removal_asks_about_other_addresses(&c);
+    an_address_is_removed_alone_and_the_id_stays(&c);
 }
 
 #[test]
@@ -95,12 +96,62 @@ fn a_node_is_added_or_nothing_changes(c: &Cluster) {
     assert!(state().contains("ring0_addr: 172.31.0.13"));
 }
 
-fn removal_asks_about_other_addresses(c: &Cluster) {
-    let text = c.ok("nodo1", "echo no | script -qec 'relevo vip remove 172.31.0.101' /dev/null");
-    assert!(text.contains("relevo vip add 172.31.0.100/16") && has(c, "nodo2", "172.31.0.100"), "{text}");
+fn an_address_is_removed_alone_and_the_id_stays(c: &Cluster) {
+    let rows = || {
+        let status = c.ok("nodo1", "relevo status");
+        let rows = status.lines().filter(|line| line.contains(" serving "));
+        Vec::from_iter(rows.map(|row| Vec::from_iter(row.split_whitespace().take(2)).join(" ")))
+    };
+    let start_of = |id: &str| {
+        c.ok("nodo1", &format!("cibadmin -Q --xpath \"//lrm_rsc_op[@operation_key='{id}_start_0']\" | grep -o 'call-id=[^ ]*'"))
+    };
+    c.ok("nodo1", "relevo vip add 172.31.0.100 172.31.0.101 172.31.0.102 --prefer 172.31.0.12 --yes");
+    c.ok(
+        "nodo1",
+        "pcs resource create app ocf:pacemaker:Dummy --disabled && pcs constraint order vip then app",
+    );
+    c.ok("nodo1", "pcs constraint colocation add app with vip && pcs resource enable app --wait");
+    assert_eq!(rows(), ["vip 172.31.0.100,172.31.0.101,172.31.0.102"]);
 
-    let text = c.ok("nodo1", "relevo vip remove 172.31.0.101");
-    assert!(text.contains("172.31.0.100, 172.31.0.101") && !has(c, "nodo2", "172.31.0.100"), "{text}");
+    let starts = [start_of("vip-address"), start_of("app")];
+    c.ok("nodo1", "relevo vip remove 172.31.0.100 && crm_resource --wait");
+    assert!(!has(c, "nodo2", "172.31.0.100") && has(c, "nodo2", "172.31.0.101"));
+    assert_eq!([start_of("vip-address"), start_of("app")], starts);
+    assert!(c.ok("nodo1", "relevo vip").contains("a dependent resource needs it: app"));
+    assert!(c.ok("nodo1", "$(relevo vip config)").contains("nothing to change"));
+
+    assert_eq!(rows(), ["vip 172.31.0.101,172.31.0.102"]);
+    assert!(c.ok("nodo1", "relevo why vip").starts_with("vip (ocf:heartbeat:IPaddr2)"));
+    for id in ["vip", "vip-address"] {
+        let probe = format!("curl -skf --noproxy '*' 'https://localhost:2224/healthz?resource={id}'");
+        c.until("the holder is healthy", |c| c.run("nodo2", &probe).0 == 0);
+        assert_ne!(c.run("nodo1", &probe).0, 0);
+    }
+
+    let text = c.ok("nodo1", "relevo vip remove vip");
+    assert!(text.contains("172.31.0.101, 172.31.0.102") && !has(c, "nodo2", "172.31.0.101"), "{text}");
+}
+
+#[test]
+fn the_advice_fits_a_sample_configuration_and_a_rejected_import() {
+    let Some(c) = stock_hosts("vip-sample", 2) else { return };
+    let sample = "totem {\nversion: 2\ncluster_name: debian\ncrypto_cipher: none\ncrypto_hash: none\n}\n\
+                  nodelist {\nnode {\nname: node1\nnodeid: 1\nring0_addr: 127.0.0.1\n}\n}";
+    let failure = |command: &str| {
+        let (status, text) = c.run("nodo1", command);
+        assert_ne!(status, 0, "{text}");
+        text
+    };
+    let add = "relevo vip add 172.31.0.100 --nodes 172.31.0.11,172.31.0.12 --dry-run";
+
+    c.ok("nodo1", &format!("echo '{}' >/etc/corosync/corosync.conf", sample.replace("node1", "nodo1")));
+    let text = failure("echo 'vrrp_instance a {' >/root/broken.conf; relevo vip import /root/broken.conf");
+    assert!(!text.contains("pcs cluster start"), "{text}");
+
+    c.ok("nodo1", &format!("echo '{sample}' >/etc/corosync/corosync.conf"));
+    let text = failure(add);
+    assert!(text.contains("pcs cluster destroy") && !text.contains("pcs cluster start"), "{text}");
+    c.ok("nodo1", &format!("pcs cluster destroy --force && {add}"));
 }
 
 #[test]

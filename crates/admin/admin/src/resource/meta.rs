@@ -62,7 +62,8 @@ pub fn unknown_meta(scope: MetaScope, meta: &Pairs) -> Option<Report> {
         MetaScope::Defaults => ("Resource / stonith", Some("provides")),
     };
     let known_meta: Vec<&str> = KNOWN_META.iter().copied().chain(extra).collect();
-    let unknown = meta.iter().filter(|(name, value)| !value.is_empty() && !known_meta.contains(name));
+    let has_effect = |name: &str| known_meta.contains(&name) || name == cib_model::vip::QUORUM;
+    let unknown = meta.iter().filter(|(name, value)| !value.is_empty() && !has_effect(name));
     let mut unknown_meta: Vec<String> = unknown.map(|(name, _)| name.to_string()).collect();
     unknown_meta.sort();
     (!unknown_meta.is_empty())

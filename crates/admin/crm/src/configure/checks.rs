@@ -35,6 +35,7 @@ const OTHER_META: &[&str] = &[
     "master-node-max",
     "provides",
     cib_model::vip::OWNER,
+    cib_model::vip::QUORUM,
     cib_model::vip::ROLE_CHECK,
 ];
 

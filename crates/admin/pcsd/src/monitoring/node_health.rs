@@ -89,6 +89,12 @@ fn working(running: &Running, here: &str) -> Working {
     for resource in &running.snapshot.resources {
         add_collection(resource, &mut working);
     }
+
+    for id in running.snapshot.health.virtual_ips.keys() {
+        if let Some(&is_promoted) = working.get(cib_model::vip::resource_id(&running.cib, id)) {
+            working.insert(id.clone(), is_promoted);
+        }
+    }
     working
 }
 

@@ -168,9 +168,7 @@ fn leader_to_move(env: &mut Env<'_>, id: &str, node: Option<&str>) -> Result<Opt
         return Err(error);
     }
 
-    let all = vip::all(&cib);
-    let own = all.iter().find(|vip| vip.id == id || vip.addresses().any(|(address, _)| address.id() == id));
-    Ok(Some(own.map_or(id, |vip| vip.leader.id()).into()))
+    Ok(Some(vip::find(&cib, id).map_or(id, |vip| vip.leader.id()).into()))
 }
 
 /// Operations that need a running cluster are replaced by changes with the same effect.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use base::ExitCode;
 use base::iso8601::Zone;
+use cib_model::vip::{self, Part};
 use health::{Facts, Health};
 use scheduler::{Schedule, Settings};
 use serde_json::{Value, json};
@@ -70,15 +71,16 @@ fn run(
     };
 
     let health = args.file.is_none().then(|| Health::of(&schedule, &args.facts));
-    let health_text =
-        health.as_ref().map(|it| health_lines(&schedule, it, args.resource.as_deref())).unwrap_or_default();
+    let cib = &schedule.state.config.cib;
+    let resource = args.resource.as_deref().map(|name| vip::resource_id(cib, name));
+    let health_text = health.as_ref().map(|it| health_lines(&schedule, it, resource)).unwrap_or_default();
 
-    match &args.resource {
+    match resource {
         Some(id) => {
             let answers = explain(&schedule, id).ok_or_else(|| unknown(&schedule, id))?;
             let diagnoses = diagnose(&schedule, &options, &answers);
             Ok(if args.json {
-                json_of(answers, &diagnoses, health.as_ref())
+                json_of(cib, answers, &diagnoses, health.as_ref())
             } else {
                 note + &displaced(&schedule, Some(id)) + &long(&schedule, &answers, &diagnoses) + &health_text
             })
@@ -89,7 +91,7 @@ fn run(
             let protection =
                 status::protection::observed(&schedule.state, &fencing).map(|found| format!("{found}\n"));
             Ok(if args.json {
-                json_of(answers, &[], health.as_ref())
+                json_of(cib, answers, &[], health.as_ref())
             } else {
                 let is_hidden =
                     |id: &str| health.as_ref().is_some_and(|it| it.hides(id.split(':').next().unwrap_or(id)));
@@ -123,18 +125,31 @@ fn unknown(schedule: &Schedule, id: &str) -> Failure {
     Failure(ExitCode::NOSUCH, format!("resource '{id}' does not exist{hint}"))
 }
 
+/// If no address of a virtual IP has its id, the answer for the first one gets it.
+fn with_service_id(answer: &Answer, virtual_ips: &[vip::VirtualIp<'_>]) -> Answer {
+    let mut shown = answer.clone();
+    let lacks_own_id = |vip: &&vip::VirtualIp<'_>| vip.parts(Part::Address).all(|it| it.id() != vip.id);
+    if let Some(vip) = virtual_ips.iter().find(|vip| vip.leader.id() == answer.resource).filter(lacks_own_id)
+    {
+        shown.resource = vip.id.into();
+    }
+    shown
+}
+
 fn long(schedule: &Schedule, answers: &[Answer], diagnoses: &[Diagnosis]) -> String {
+    let virtual_ips = vip::all(&schedule.state.config.cib);
     let one = |(answer, diagnosis)| {
         let obstacle = obstacles::of_answer(schedule, answer);
-        text::answer(answer, obstacle.as_ref(), diagnosis)
+        text::answer(&with_service_id(answer, &virtual_ips), obstacle.as_ref(), diagnosis)
     };
     answers.iter().zip(diagnoses).map(one).collect::<Vec<_>>().join("\n")
 }
 
 fn short(schedule: &Schedule, answers: impl Iterator<Item = Answer>) -> String {
     let (mut out, mut roots) = (String::new(), Roots::new(schedule));
+    let virtual_ips = vip::all(&schedule.state.config.cib);
     for answer in answers {
-        out.push_str(&text::headline(&answer));
+        out.push_str(&text::headline(&with_service_id(&answer, &virtual_ips)));
         out.push('\n');
         let idle = obstacles::of_answer(schedule, &answer);
         let of_action = answer.action_reasons().first().copied();
@@ -183,12 +198,17 @@ fn displaced(schedule: &Schedule, id: Option<&str>) -> String {
 
 /// `diagnoses` is empty, or has one for each answer.
 fn json_of(
+    cib: &Document,
     answers: impl IntoIterator<Item = Answer>,
     diagnoses: &[Diagnosis],
     health: Option<&Health>,
 ) -> String {
+    let virtual_ips = vip::all(cib);
     let one = |(position, answer): (usize, Answer)| {
         let mut value = answer_json(&answer);
+        let owner =
+            virtual_ips.iter().find(|vip| vip.parts(Part::Address).any(|it| it.id() == answer.resource));
+        value["virtual_ip"] = json!(owner.map(|vip| vip.id));
         if let Some(diagnosis) = diagnoses.get(position) {
             diagnosis.extend_json(&answer, &mut value);
         }

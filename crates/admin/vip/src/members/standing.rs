@@ -251,7 +251,7 @@ impl Anchor {
         origin.absent = origin.conf.node_labels();
         origin.absent.retain(|node| !status::is_member(&cib, node));
         origin.needs_quorum =
-            !cluster::has_only_addresses(&cib) || vip::all(&cib).iter().any(|vip| vip.needs_quorum());
+            !cluster::has_only_addresses(&cib) || vip::all(&cib).iter().any(|vip| vip.has_majority_rule());
         Ok((origin, cib))
     }
 }

@@ -1,6 +1,6 @@
 //! The actions on a virtual IP, which treat its resources as one service.
 
-use cib_model::vip::{Part, VirtualIp};
+use cib_model::vip::VirtualIp;
 use operations::{ClusterOperation as C, Operation};
 use privileges::Privilege;
 use snapshot::NodeKind;
@@ -78,8 +78,9 @@ actions! {
         ("Delete", "Eliminar"),
         Privilege::Configure,
         &[Fixed("relevo vip remove"), Required(RESOURCE)],
-        |form| Operation::RemoveVirtualIp(form.text(RESOURCE)),
+        |form| Operation::RemoveVirtualIp(id_of(form)),
     )
+    .shown_as(|form| format!("relevo vip remove {}", base::shell::word(&id_of(form))))
     .about(RESOURCE)
     .dangerous()
     .then(Sequel::ShowList)
@@ -193,9 +194,12 @@ fn add(request: Request) -> Operation {
 
 /// The virtual IP whose address is the form's resource.
 pub(super) fn of_form<'a>(form: &Values<'a>) -> Option<VirtualIp<'a>> {
-    let id = form.text(RESOURCE);
-    let all = cib_model::vip::all(&form.running?.cib);
-    all.into_iter().find(|vip| vip.parts(Part::Address).any(|address| address.id() == id))
+    cib_model::vip::find(&form.running?.cib, &form.text(RESOURCE))
+}
+
+/// The id of the form's virtual IP, which its resource need not have.
+fn id_of(form: &Values<'_>) -> String {
+    of_form(form).map_or_else(|| form.text(RESOURCE), |vip| vip.id.into())
 }
 
 /// The present definition of the form's virtual IP.

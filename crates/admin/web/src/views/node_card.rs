@@ -65,7 +65,8 @@ impl Cards<'_> {
         let (tone, state) = phrases::node_state(l, node.state);
 
         let is_shown = |it: &&Resource| {
-            let is_service = !it.is_fence_device && !snapshot.is_helper(it);
+            let is_service =
+                !it.is_fence_device && !snapshot.is_helper(it) && !snapshot.is_further_address(it);
             (is_service && runs_on(it, node)) || failure_on(it, node).is_some()
         };
         let mut here: Vec<&Resource> = snapshot.resources.iter().filter(is_shown).collect();
@@ -108,7 +109,7 @@ impl Cards<'_> {
         let disabled = self.snapshot.resources.iter().flat_map(subtree).find(is_switched_off);
         let button =
             html! { @if let Some(one) = disabled { (act_on(self.viewer, self.view, &ENABLE, &one.id)) } };
-        html! { li { (chip(resource, tone, state, None, button)) } }
+        html! { li { (self.chip(resource, tone, state, None, button)) } }
     }
 
     /// A top-level resource. A clone is shown as its instance.
@@ -145,7 +146,7 @@ impl Cards<'_> {
             let is_shown = |member: &&Resource| runs_on(resource, node) || failure_on(member, node).is_some();
             return html! {
                 li.group {
-                    (chip(resource, Tone::Quiet, phrases::kind(l, resource), None, buttons))
+                    (self.chip(resource, Tone::Quiet, phrases::kind(l, resource), None, buttons))
                     ul { @for member in resource.members.iter().filter(is_shown) { (self.instance(member, node, is_cloned, html! {})) } }
                 }
             };
@@ -177,7 +178,25 @@ impl Cards<'_> {
         );
         let buttons = html! { (buttons) @if failure.is_some() { (clean_up) } };
         let reason = failure.map(|failure| failure.text.as_str());
-        html! { li { (chip(resource, tone, &detail, reason, buttons)) } }
+        html! { li { (self.chip(resource, tone, &detail, reason, buttons)) } }
+    }
+
+    fn chip(
+        &self,
+        resource: &Resource,
+        tone: Tone,
+        detail: &str,
+        reason: Option<&str>,
+        buttons: Markup,
+    ) -> Markup {
+        let name = self.snapshot.health.service_id(&resource.id);
+        html! {
+            div class={ "chip " (tone.class()) } {
+                a href=(View::Resource(resource.id.clone()).address()) { span { (name) } em { (detail) } }
+                (buttons)
+                @if let Some(reason) = reason { p { (reason) } }
+            }
+        }
     }
 }
 
@@ -209,15 +228,5 @@ fn description(l: Language, resource: &Resource, node: &Node, is_cloned: bool) -
         }
         (_, Collection::Group) => say!(l, "Group of {count}", "Grupo de {count}"),
         _ => phrases::kind(l, resource).to_string(),
-    }
-}
-
-fn chip(resource: &Resource, tone: Tone, detail: &str, reason: Option<&str>, buttons: Markup) -> Markup {
-    html! {
-        div class={ "chip " (tone.class()) } {
-            a href=(View::Resource(resource.id.clone()).address()) { span { (resource.id) } em { (detail) } }
-            (buttons)
-            @if let Some(reason) = reason { p { (reason) } }
-        }
     }
 }

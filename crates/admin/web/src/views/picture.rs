@@ -74,8 +74,7 @@ fn caption(snapshot: &Snapshot, services: &[&Resource], viewer: &Viewer) -> Mark
 
 fn addresses(l: Language, snapshot: &Snapshot, services: &[&Resource], node: &Node) -> Markup {
     let here = services.iter().filter(|it| it.state == State::Running && runs_on(it, node));
-    let held =
-        here.filter_map(|it| Some((it, snapshot.health.primitives.get(&it.id)?.place.address.as_ref()?)));
+    let held = here.flat_map(|it| snapshot.addresses_of(it).into_iter().map(move |address| (it, address)));
     html! {
         div.clients { @for (one, address) in held.take(CARD_ITEMS_MAX) {
             a.bad[one.health == Some(Level::Down)] href=(View::Resource(one.id.clone()).address()) {

@@ -36,6 +36,7 @@ const EVENTS_MAX: usize = 10;
 pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let snapshot = &running.snapshot;
+    let id = cib_model::vip::resource_id(&running.cib, id);
     let Some(resource) = snapshot.resource(id) else {
         return missing(viewer, id, &View::Resources(Filter::default()));
     };
@@ -43,7 +44,7 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
     let parent = all().find(|one| one.members.iter().any(|member| member.id == id));
     let own = subtree(resource);
     let is_own = |name: &str| own.iter().any(|one| one.id == primitive_id(name));
-    let vip = virtual_ip::find(running, id);
+    let vip = cib_model::vip::find(&running.cib, id);
     let events = snapshot.events.iter().filter(|event| match &event.what {
         EventKind::Operation { resource, .. } => is_own(resource),
         _ => vip.as_ref().is_some_and(|vip| virtual_ip::is_own_check(vip, event)),
@@ -54,9 +55,10 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
         all().filter(|one| is_own(&one.id) || subtree(one).iter().any(|member| member.id == id)).collect();
     let mut constraints = constraints::of_administrator(running);
     constraints.retain(|one| related.iter().any(|resource| one.concerns(&resource.id)));
+    let title = vip.as_ref().filter(|vip| vip.leader.id() == id).map_or(id, |vip| vip.id);
     html! {
         div.title {
-            h1 { (resource.id) } (state_in(l, snapshot, resource))
+            h1 { (title) } (state_in(l, snapshot, resource))
             @if !resource.is_managed { (pill(Tone::Warn, l.say("Unmanaged", "No gestionado"))) }
         }
         p.soft {

@@ -1,6 +1,6 @@
 //! A virtual IP as one service.
 
-use cib_model::vip::{self, VirtualIp};
+use cib_model::vip::VirtualIp;
 use maud::{Markup, html};
 use snapshot::{Change, Event, EventKind, Node, NodeKind};
 
@@ -9,16 +9,10 @@ use crate::actions::resources::MOVE;
 use crate::actions::virtual_ip::{VIP_NODE_ADD, VIP_NODE_REMOVE, VIP_REPAIR};
 use crate::components::{act_named, act_on, checks, pill, time};
 use crate::phrases::{self, Tone};
+use crate::translate::Translate;
 use crate::{Running, View, Viewer};
 
 const MOVES_MAX: usize = 10;
-
-/// The virtual IP that has this resource as an address.
-pub(super) fn find<'a>(running: &'a Running, id: &str) -> Option<VirtualIp<'a>> {
-    vip::all(&running.cib)
-        .into_iter()
-        .find(|it| it.parts(vip::Part::Address).any(|address| address.id() == id))
-}
 
 /// Whether the event is the result of one of its checks. A check that several virtual IPs share is logged under its own id.
 pub(super) fn is_own_check(vip: &VirtualIp<'_>, event: &Event) -> bool {
@@ -40,6 +34,9 @@ pub(super) fn render(running: &Running, vip: &VirtualIp<'_>, view: &View, viewer
                     div.acts { (act_on(viewer, view, &VIP_NODE_ADD, id)) (act_on(viewer, view, &VIP_REPAIR, id)) }
                 }
                 ul.rows { @for node in nodes { (row(running, vip, node, view, viewer)) } }
+                @if let Some(quorum) = running.snapshot.quorum_rules.get(vip.id) {
+                    p.soft { (l.say("Quorum: ", "Quórum: ")) (quorum.describe().text(l)) }
+                }
             }
             section.panel #moves {
                 h2 { (l.say("Recent moves", "Traslados recientes")) }

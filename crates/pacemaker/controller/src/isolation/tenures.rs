@@ -2,15 +2,16 @@
 //!
 //! The scheduler would stop both copies, and start one on either node. Instead, the node that has served the address for longer
 //! keeps it, since it has the clients' connections. A node that knows that it was cut off counts from its return. The nodes
-//! exchange durations, so their clocks need not agree.
+//! exchange durations, so their clocks need not agree. Failed checks and running dependents count before the duration.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 use cib_model::nvset::pairs_below;
 use cib_model::resource::Resource;
 use cib_model::status::{self, Activity};
-use cib_model::vip::{self, Level, Part, VirtualIp};
+use cib_model::vip::{self, Level, Part, QuorumRules, VirtualIp};
 use pacemaker_wire::own::controller::{RECLAIM, TENURES};
 use xml::{Document, Element};
 
@@ -124,12 +125,14 @@ fn contests(cx: &Context, env: &Env<'_>) -> Vec<Contest> {
     }
 
     let virtual_ips = vip::all(env.cib);
+    let rules = QuorumRules::new(env.cib, env.moment());
     let mut all = Vec::new();
     for (id, nodes) in claims {
         let vip = virtual_ips.iter().find(|vip| vip.parts(Part::Address).any(|address| address.id() == id));
         let is_covered = vip.map_or(cx.tenures.covers_plain_addresses, |vip| vip.leader.id() == id);
         if is_covered && has_default_recovery(env.cib, id) {
-            all.extend(decide(cx, env.cib, id, vip, &nodes));
+            let dependents = vip.map(|vip| rules.of(vip).dependents).unwrap_or_default();
+            all.extend(decide(cx, env.cib, id, vip, &dependents, &nodes));
         }
     }
     all
@@ -150,16 +153,25 @@ fn decide(
     cib: &Document,
     id: &str,
     vip: Option<&VirtualIp<'_>>,
+    dependents: &[String],
     nodes: &BTreeMap<NodeId, i128>,
 ) -> Option<Contest> {
-    let activity = |node: NodeId| status::node_named(cib, cx.peers.name(node))?.history(id)?.activity();
+    let activity =
+        |node: NodeId, id: &str| status::node_named(cib, cx.peers.name(node))?.history(id)?.activity();
     let failed_checks = |node: NodeId| {
         let results = vip.into_iter().flat_map(|vip| vip.results(cx.peers.name(node)));
         results.filter(|result| result.level == Some(Level::Failed)).count()
     };
+    // Stopping the copy beside a working service would stop that service too.
+    let running_dependents = |node: NodeId| {
+        let states = dependents.iter().filter_map(|dependent| activity(node, dependent));
+        states.filter(|state| matches!(state, Activity::Started | Activity::Promoted)).count()
+    };
 
-    let working = nodes.iter().filter(|(node, _)| activity(**node) == Some(Activity::Started));
-    let (&keeper, _) = working.min_by_key(|(node, since_ms)| (failed_checks(**node), **since_ms))?;
+    let working = nodes.iter().filter(|(node, _)| activity(**node, id) == Some(Activity::Started));
+    let (&keeper, _) = working.min_by_key(|(node, since_ms)| {
+        (failed_checks(**node), Reverse(running_dependents(**node)), **since_ms)
+    })?;
 
     let resources = match vip {
         Some(vip) => [Part::Address, Part::Marker, Part::Route]

@@ -1,10 +1,13 @@
 //! The effective meta attributes of a resource, and their meaning.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use base::Score;
 use cib_model::nvset::SetKind;
 use cib_model::text::{Table, interval_ms, is_true};
+use cib_model::vip::{self, QuorumReason, QuorumRules};
+use xml::Document;
 
 use super::definition::{add_values, is_connection_agent};
 use super::resource::{InitialState, UniquenessSource};
@@ -162,6 +165,28 @@ fn role_limit(
     };
     config.messages.error(format!("Ignoring 'target-role' for {id} because '{text}' {problem}"));
     None
+}
+
+/// Makes a virtual IP of `relevo vip` require quorum while one of its dependents does.
+pub(super) fn require_quorum_for_dependents(config: &mut Configuration, cib: &Document) {
+    let is_exempt = |resource: &Resource| resource.requires == Requires::Nothing;
+    let has_exempt_part = config.resources.iter().any(|it| is_exempt(it) && it.meta.contains(vip::OWNER));
+    if !has_exempt_part || config.resources.iter().all(is_exempt) {
+        return;
+    }
+
+    let rules = QuorumRules::new(cib, config.settings.now());
+    let mut parts = HashSet::new();
+    for vip in vip::all(cib).iter().filter(|vip| rules.of(vip).reason == QuorumReason::Dependents) {
+        parts.extend(vip.moving_parts().map(|part| part.id()));
+    }
+
+    for index in Vec::from_iter(config.resources.indices()) {
+        let resource = &mut config.resources[index];
+        if parts.contains(resource.configured_id().as_str()) {
+            resource.requires = resource.requires.max(Requires::Quorum);
+        }
+    }
 }
 
 /// What must be assured before the resource may start: nothing, quorum, fencing or unfencing.

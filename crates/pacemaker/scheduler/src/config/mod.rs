@@ -106,6 +106,7 @@ pub fn read(mut cib: Arc<Document>, settings: &Settings) -> Configuration {
         nodes::imply(&mut config, name);
     }
     inventory.expand(&mut config);
+    meta::require_quorum_for_dependents(&mut config, &cib);
     config.top_level.sort_by_key(|top| std::cmp::Reverse(config.resources[*top].priority));
 
     config.dc = cib.root_element().attr("dc-uuid").and_then(|id| config.node_with_id(id));

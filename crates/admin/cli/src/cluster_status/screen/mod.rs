@@ -142,7 +142,7 @@ fn names(nodes: &[String]) -> Cell {
 
 fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
     let primitive = snapshot.health.primitives.get(&service.id);
-    let address = primitive.and_then(|it| it.place.address.as_deref());
+    let addresses = snapshot.addresses_of(service);
     let has_role = |role| service.places.iter().any(|it| it.role == role);
     let is_promoted = has_role(Role::Promoted);
     let is_duplicate = |it: &Problem| matches!(it.reason, Reason::RunsTwice { .. } | Reason::MayRunTwice);
@@ -167,7 +167,7 @@ fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
         (_, Some(Level::Unknown)) => (Style::Yellow, "unknown"),
         _ if is_promoted => (Style::Green, "promoted"),
         _ if has_role(Role::Unpromoted) => (Style::Yellow, "unpromoted"),
-        _ if address.is_some() => (Style::Green, "serving"),
+        _ if !addresses.is_empty() => (Style::Green, "serving"),
         _ => (Style::Green, "running"),
     };
 
@@ -184,7 +184,17 @@ fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
         Some(Failover::Unknown) => (Style::Faint, "unknown".into()),
         Some(Failover::NotApplicable) | None => plain("-"),
     };
-    [plain(&service.id), plain(address.unwrap_or("")), (style, state.into()), names(&nodes), failover]
+    let addresses = match &addresses[..] {
+        [first, others @ ..] if addresses.len() > NAMES_MAX => format!("{first} and {} more", others.len()),
+        all => all.join(","),
+    };
+    [
+        plain(snapshot.health.service_id(&service.id)),
+        plain(addresses),
+        (style, state.into()),
+        names(&nodes),
+        failover,
+    ]
 }
 
 fn node_row(node: &Node, now_ms: i64) -> [Cell; 3] {

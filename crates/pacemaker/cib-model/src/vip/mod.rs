@@ -3,9 +3,12 @@
 //! Each part has the meta attribute [`OWNER`]. In the legacy layout, which has no such attribute, the checks of the address
 //! `ID` are named `ID-link`, `ID-check` and `ID-gateway`.
 
+mod quorum;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+pub use quorum::{Quorum, QuorumReason, QuorumRules};
 use xml::Document;
 
 use crate::constraint::{self, Constraint};
@@ -18,9 +21,10 @@ pub const OWNER: &str = "relevo-vip";
 pub const OWNED_PARAMETER: &str = "CRM_meta_relevo_vip";
 /// The meta attribute of an address with `--fast`: the earlier timeouts, as `TOKEN,TOKEN_COEFFICIENT`.
 pub const FAST: &str = "relevo-vip-fast";
-/// The meta attribute of an address that was given `--quorum`. An address of release 0.4.0 needs quorum without having it.
+/// The meta attribute of an address that was given `--quorum` (true) or `--no-quorum` (false).
 pub const QUORUM: &str = "relevo-vip-quorum";
-/// The meta attribute with which a resource runs without quorum, and does not wait for fencing.
+/// The meta attribute with which a resource runs without quorum, and does not wait for fencing. For the parts of a virtual IP,
+/// [`QuorumRules`] has the last word on quorum.
 pub const WITHOUT_QUORUM: (&str, &str) = ("requires", "nothing");
 /// The ids of the constraints that `relevo vip` maintains begin with this.
 pub const CONSTRAINT_PREFIX: &str = "relevo-";
@@ -263,6 +267,21 @@ pub fn all(cib: &Document) -> Vec<VirtualIp<'_>> {
     found
 }
 
+/// The virtual IP with this id, or with an address whose resource has this id.
+pub fn find<'a>(cib: &'a Document, id: &str) -> Option<VirtualIp<'a>> {
+    let is_meant = |vip: &VirtualIp<'_>| vip.id == id || vip.parts(Part::Address).any(|one| one.id() == id);
+    all(cib).into_iter().find(is_meant)
+}
+
+/// The id of the resource for which a name stands. That is the name itself, unless it is the id of a virtual IP that has lost
+/// its first address.
+pub fn resource_id<'a>(cib: &'a Document, name: &'a str) -> &'a str {
+    if Resource::find(cib, name).is_some() {
+        return name;
+    }
+    find(cib, name).map_or(name, |vip| vip.leader.id())
+}
+
 /// The primitives that only support a virtual IP. Relevo's own displays omit them unless they fail.
 pub fn helpers(cib: &Document) -> BTreeSet<String> {
     let mut ids = BTreeSet::new();
@@ -330,6 +349,23 @@ impl<'a> VirtualIp<'a> {
         self.members.iter().filter(move |(part, _)| *part == wanted).map(|(_, resource)| *resource)
     }
 
+    /// The members that run only on the holder.
+    pub fn moving_parts(&self) -> impl Iterator<Item = Resource<'a>> {
+        self.members.iter().filter(|(part, _)| !part.is_cloned()).map(|(_, resource)| *resource)
+    }
+
+    /// Whether a primitive is one of its members or checks, or the cloned service that it follows.
+    pub fn owns(&self, primitive: Resource<'_>) -> bool {
+        let members = self.members.iter().map(|(_, member)| *member);
+        let mut parts = members.chain(self.checks.iter().map(|check| check.resource));
+
+        let outermost = primitive.outermost();
+        let is_service = outermost.is(Kind::Clone)
+            && !outermost.is_promotable()
+            && self.unit() == Some(primitive.agent().kind.trim_end_matches(".service"));
+        is_service || parts.any(|part| part.id() == primitive.id())
+    }
+
     pub fn addresses(&self) -> impl Iterator<Item = (Resource<'a>, IpAddr)> {
         self.parts(Part::Address)
             .filter_map(|resource| Some((resource, resource.parameter("ip")?.parse().ok()?)))
@@ -360,13 +396,16 @@ impl<'a> VirtualIp<'a> {
         (known.is_empty() || known.iter().any(|node| node == name)).then_some(name)
     }
 
-    pub fn needs_quorum(&self) -> bool {
+    /// Whether it needs quorum even without dependents. [`QuorumRules`] has the rule that is in force.
+    pub fn has_majority_rule(&self) -> bool {
         needs_quorum(self.leader)
     }
 
-    /// See [`QUORUM`].
-    pub fn has_chosen_quorum(&self) -> bool {
-        self.needs_quorum() && self.leader.meta(QUORUM).is_some()
+    /// The value of [`QUORUM`] on any address, unless the rule has since been changed in another way, as by `relevo protect`.
+    pub fn chosen_quorum(&self) -> Option<bool> {
+        let mut values =
+            self.parts(Part::Address).filter_map(|address| base::parse_bool(address.meta(QUORUM)?));
+        values.find(|is_needed| *is_needed == self.has_majority_rule())
     }
 
     /// The systemd unit that must be active.
