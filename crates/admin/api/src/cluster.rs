@@ -66,6 +66,7 @@ calls! { env;
             crypto: pairs(crypto_options),
             totem: pairs(totem_options),
             quorum: pairs(quorum_options),
+            is_for_virtual_ips: false,
         };
         let startup = Startup { enable, start, wait: wait.parse()? };
         cluster::setup(env.with_flags(&force_flags), &Setup { plan, startup, no_keys_sync, no_cluster_uuid })

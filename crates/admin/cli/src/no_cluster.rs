@@ -1,6 +1,7 @@
 //! The next step after a command has failed on a host without a running cluster.
 
 use admin::Paths;
+use admin::cluster::conf;
 use base::ExitCode;
 use pacemaker_client::{Cib, Error, Place};
 
@@ -12,11 +13,15 @@ To try Relevo on this machine alone: relevo lab tour";
 
 const START: &str = "The cluster is not running on this node. To start it: pcs cluster start";
 
+const SAMPLE: &str = "\
+This host has only the sample corosync.conf of a distribution's package. To remove it: pcs cluster destroy
+To create a cluster after that: relevo vip add ADDRESS --nodes A,B";
+
 pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option<&'static str> {
     let is_configured = Paths::default().has_cluster();
     let needs_cluster = match command.name {
-        // These two can create a cluster, but need an existing one to be running.
-        "vip" => is_configured || !matches!(form.keywords().as_slice(), ["add" | "import"]),
+        // These two can create a cluster, and give their own advice.
+        "vip" => !matches!(form.keywords().as_slice(), ["add" | "import"]),
         "protect" | "drain" | "rolling" | "export" | "apply" | "events" | "incidents" => true,
         _ => status == ExitCode::DISCONNECT,
     };
@@ -30,7 +35,7 @@ pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option
             command.name,
             "status" | "vip" | "export" | "apply" | "notify" | "warnings" | "events"
         )
-        .then_some(START);
+        .then(|| if has_sample() { SAMPLE } else { START });
     }
 
     (!snapshot::live::is_remote_host()).then_some(CREATE)
@@ -38,7 +43,11 @@ pub(crate) fn advice(command: &Command, form: &Form, status: ExitCode) -> Option
 
 /// The advice for a procedure that finds its node stopped before it begins.
 pub(crate) fn advice_to_start() -> Option<&'static str> {
-    (Paths::default().has_cluster() && is_stopped()).then_some(START)
+    (Paths::default().has_cluster() && !has_sample() && is_stopped()).then_some(START)
+}
+
+fn has_sample() -> bool {
+    matches!(conf::find(&Paths::default()), Ok(Some(found)) if conf::is_sample(&found))
 }
 
 fn is_stopped() -> bool {

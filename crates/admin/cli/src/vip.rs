@@ -18,9 +18,10 @@ use crate::call::UsageError;
 use crate::definition::{Command, Form, JSON, Opt, YES};
 use crate::vip_members::connect_declared;
 use crate::vip_nodes::{connect, member_name};
-use crate::{Call, Exit, out_json};
+use crate::{Call, Exit, no_cluster, out_json};
 
 const NODES: Opt = Opt::single("nodes", "A,B", "The hosts of the cluster; a new one has no fencing");
+const NAME: Opt = Opt::single("name", "NAME", "The name of a new cluster (default: relevo)");
 const REMOVE_NODE: Opt =
     Opt::value("remove-node", "NAME", "Confirm the removal of a node that --nodes lacks");
 const SERVICE: Opt =
@@ -94,6 +95,7 @@ pub(crate) const COMMAND: Command = Command {
             ],
             options: &[
                 NODES,
+                NAME,
                 REMOVE_NODE,
                 SERVICE,
                 CHECK,
@@ -205,6 +207,22 @@ reports! {
 
 fn run(command: impl FnOnce(&mut Context<'_>) -> Outcome) -> Exit {
     Ok(ExitCode(standalone::run("relevo vip", false, command)))
+}
+
+/// As [`run`], for a command that can create a cluster. It sets the flag when it has accepted its input, because a stopped
+/// cluster explains only a later failure.
+fn run_setup(call: &Call, command: impl FnOnce(&mut Context<'_>, &mut bool) -> Outcome) -> Exit {
+    let mut needs_cluster = false;
+    let status = run(|context| command(context, &mut needs_cluster))?;
+
+    if needs_cluster
+        && status != ExitCode::OK
+        && !call.is_json()
+        && let Some(advice) = no_cluster::advice_to_start()
+    {
+        crate::err(advice);
+    }
+    Ok(status)
 }
 
 fn nodes(call: &Call) -> Result<Vec<String>, UsageError> {
@@ -330,6 +348,7 @@ fn run_add(call: &Call) -> Exit {
     let mut request = Request {
         addresses: call.operands.clone(),
         id: call.value(ID),
+        cluster_name: call.value(NAME),
         nodes: nodes(call)?,
         node_addresses: BTreeMap::new(),
         removed_nodes: removed_nodes(call)?,
@@ -355,7 +374,7 @@ fn run_add(call: &Call) -> Exit {
         is_fast: call.has(FAST),
         quorum: quorum_rule(call)?,
     };
-    run(|context| {
+    run_setup(call, |context, needs_cluster| {
         match binding {
             Binding::Common => {}
             Binding::Trailing => context.env().warn(VipReport::SharedOptions),
@@ -368,6 +387,7 @@ fn run_add(call: &Call) -> Exit {
         }
         request.validate()?;
 
+        *needs_cluster = true;
         let names = connect_declared(context, &request.nodes, &request.removed_nodes, !call.has(DRY_RUN))?;
         for (host, name) in request.nodes.iter().zip(&names) {
             request.node_addresses.extend(host.parse().ok().map(|ip| (name.clone(), ip)));
@@ -397,10 +417,10 @@ fn run_convert(call: &Call) -> Exit {
 
 fn run_import(call: &Call) -> Exit {
     let nodes = nodes(call)?;
-    run(|context| import(context, call, &nodes))
+    run_setup(call, |context, needs_cluster| import(context, call, &nodes, needs_cluster))
 }
 
-fn import(context: &mut Context<'_>, call: &Call, nodes: &[String]) -> Outcome {
+fn import(context: &mut Context<'_>, call: &Call, nodes: &[String], needs_cluster: &mut bool) -> Outcome {
     let file = Path::new(call.operand());
     let translation = keepalived::read(file)?;
     for finding in &translation.findings {
@@ -427,6 +447,7 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String]) -> Outcome {
         return Ok(());
     }
 
+    *needs_cluster = true;
     let nodes = connect(context, nodes, !call.has(DRY_RUN))?;
     let takeover = Takeover::inspect(&mut forced_env(context, call), file, &translation, &nodes)?;
     for request in &takeover.requests {

@@ -14,7 +14,7 @@ use scheduler::config::QuorumPolicy;
 use status::Remedy;
 use xml::Document;
 
-use crate::ring_settings::{VIP_CONSENSUS, VIP_DEADTIME};
+use crate::ring_settings::{VIP_CONSENSUS, VIP_DEADTIME, has_vip_deadtime};
 use crate::{Code, Finding, RingSettings};
 
 /// The fence agent that writes to SBD disks.
@@ -112,10 +112,8 @@ fn unfenced_addresses(cluster: &ClusterState) -> Option<Finding> {
 /// The timeouts of `relevo vip` in a cluster that has more at stake than addresses.
 fn vip_settings(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> {
     let cib = &cluster.config.cib;
-    let present = [
-        ring.has_vip_consensus().then_some(VIP_CONSENSUS),
-        ring.has_vip_deadtime(cib).then_some(VIP_DEADTIME),
-    ];
+    let present =
+        [ring.has_vip_consensus().then_some(VIP_CONSENSUS), has_vip_deadtime(cib).then_some(VIP_DEADTIME)];
     let settings =
         Vec::from_iter(present.iter().flatten().map(|(name, value)| format!("{name}={value}"))).join(", ");
     if settings.is_empty()
@@ -506,6 +504,12 @@ mod tests {
             </meta_attributes></primitive>";
         assert_eq!(hazards("stonith-enabled=false", address, "", &[]), []);
         assert_are(&hazards("", address, "", &[]), &["With requires=nothing, a virtual IP (vip)"]);
+    }
+
+    #[test]
+    fn a_short_deadtime_is_a_hazard_with_fencing_whatever_the_cluster_is_named() {
+        assert_eq!(hazards("stonith-enabled=false dc-deadtime=2s", "", "", &[]), []);
+        assert_are(&hazards("dc-deadtime=2s", "", "", &[]), &["With the short timeouts of relevo vip"]);
     }
 
     #[test]

@@ -9,8 +9,8 @@ const DEVICE: DeviceTimeouts = DeviceTimeouts { timeout_ms: 10_000, sync_timeout
 /// How much longer than Corosync may be unresponsive a watchdog timeout should be, in seconds.
 const WATCHDOG_MARGIN_S: u64 = 5;
 
-/// The name of a cluster that `relevo vip` has created.
-pub const VIP_CLUSTER: &str = "relevo";
+/// The section, key and value in corosync.conf that mark a cluster which `relevo vip` has created.
+pub const VIP_MARKER: (&str, &str, &str) = ("relevo", "created_by", "vip");
 /// The options of `totem` that release 0.4.0 stored in such a cluster while a failover ran commands.
 pub const VIP_TOKEN: (&str, &str) = ("token", "2500");
 pub const VIP_CONSENSUS: (&str, &str) = ("consensus", "300");
@@ -26,7 +26,7 @@ pub struct RingSettings {
     pub is_two_node: bool,
     /// `wait_for_all` is explicitly off.
     pub skips_wait_for_all: bool,
-    /// Its name is [`VIP_CLUSTER`].
+    /// See [`has_vip_marker`].
     pub is_vip_cluster: bool,
     pub device: Option<DeviceTimeouts>,
     pub is_knet: bool,
@@ -54,7 +54,7 @@ impl RingSettings {
             consensus_ms: totem("consensus").unwrap_or(token_ms * 6 / 5),
             is_two_node: number(conf.value_in("quorum", "two_node")).is_some_and(|value| value != 0),
             skips_wait_for_all: number(conf.value_in("quorum", "wait_for_all")) == Some(0),
-            is_vip_cluster: conf.cluster_name() == Some(VIP_CLUSTER),
+            is_vip_cluster: has_vip_marker(conf),
             device: conf.quorum_device().map(|device| DeviceTimeouts {
                 timeout_ms: number(device.value("timeout")).unwrap_or(DEVICE.timeout_ms),
                 sync_timeout_ms: number(device.value("sync_timeout")).unwrap_or(DEVICE.sync_timeout_ms),
@@ -65,17 +65,24 @@ impl RingSettings {
     }
 
     pub fn has_vip_consensus(&self) -> bool {
-        self.is_vip_cluster && VIP_CONSENSUS.1.parse() == Ok(self.consensus_ms)
-    }
-
-    pub fn has_vip_deadtime(&self, cib: &xml::Document) -> bool {
-        self.is_vip_cluster && cib_model::properties::configured(cib, VIP_DEADTIME.0) == Some(VIP_DEADTIME.1)
+        VIP_CONSENSUS.1.parse() == Ok(self.consensus_ms)
     }
 
     /// The time that Corosync may need to form a new membership after a node has failed.
     pub fn membership_s(&self) -> u64 {
         (self.token_ms + self.consensus_ms).div_ceil(1_000)
     }
+}
+
+/// Whether corosync.conf has [`VIP_MARKER`]. Releases up to 0.5.0 did not write it.
+pub fn has_vip_marker(conf: &Section) -> bool {
+    let (section, key, value) = VIP_MARKER;
+    conf.value_in(section, key) == Some(value)
+}
+
+/// Whether the cluster has [`VIP_DEADTIME`]. The value is unsafe with fencing, whoever has set it.
+pub fn has_vip_deadtime(cib: &xml::Document) -> bool {
+    cib_model::properties::configured(cib, VIP_DEADTIME.0) == Some(VIP_DEADTIME.1)
 }
 
 /// The options of `totem` that still have the values of `relevo vip`.

@@ -16,7 +16,6 @@ use super::Step;
 use super::site::SiteReport;
 use super::survey::Survey;
 
-pub(super) const NAME: &str = snapshot::ring_settings::VIP_CLUSTER;
 /// The UDP port of the first link. Each further link has the next one.
 pub(super) const FIRST_PORT: usize = 5405;
 /// The start of the cluster has waited for the nodes already.
@@ -176,14 +175,20 @@ pub(super) fn check_networks(
     Ok(())
 }
 
-pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey)]) -> Result<Step, Error> {
+pub(super) fn step(
+    env: &mut Env<'_>,
+    name: Option<&str>,
+    hosts: &[Host],
+    surveys: &[(String, Survey)],
+) -> Result<Step, Error> {
     let Some((local, _)) = surveys.iter().find(|(_, survey)| survey.host_name == remote::ssh::host_name())
     else {
         return Err(Error::failed(SiteReport::NoCluster));
     };
 
     let links = links(hosts, &network::addresses_in_use(env, hosts)?, surveys);
-    let mut plan = cluster::Plan { name: NAME.into(), ..Default::default() };
+    let name = name.unwrap_or(cluster::VIP_CLUSTER_NAME).into();
+    let mut plan = cluster::Plan { name, is_for_virtual_ips: true, ..Default::default() };
     for (at, host) in hosts.iter().enumerate() {
         let mut addresses: Vec<String> =
             links.iter().filter_map(|link| link.get(at)).map(ToString::to_string).collect();

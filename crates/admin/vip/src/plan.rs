@@ -95,7 +95,10 @@ impl Plan {
 /// If the request is invalid, a node does not answer or cannot serve the address, or the configuration contradicts it.
 pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
     let wanted = request.wanted()?;
-    let mut planner = Planner::new(Site::declared(env, &wanted)?);
+    let site = Site::declared(env, &wanted)?;
+    site.require_name(request.cluster_name.as_deref())?;
+
+    let mut planner = Planner::new(site);
     env.settle(judge::circular_checks(&wanted))?;
 
     let candidate = planner.survey(env, wanted)?;
@@ -229,7 +232,9 @@ impl Planner {
         let Candidate { wanted, surveys, before, .. } = candidate;
         let existing = candidate.existing();
         if self.site.conf.is_none() && self.site.steps.is_empty() {
-            self.site.steps = vec![new_cluster::step(env, &self.site.hosts, surveys)?, Step::DisableFencing];
+            let name = wanted.request.cluster_name.as_deref();
+            let setup = new_cluster::step(env, name, &self.site.hosts, surveys)?;
+            self.site.steps = vec![setup, Step::DisableFencing];
         }
 
         let layout = Layout {

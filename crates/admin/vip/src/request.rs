@@ -82,6 +82,9 @@ pub struct Request {
     /// Each is `IP[/PREFIX][@INTERFACE[:LABEL]]`.
     pub addresses: Vec<String>,
     pub id: Option<String>,
+    /// The name of a new cluster. An existing one must have it already.
+    #[serde(default)]
+    pub cluster_name: Option<String>,
     /// The nodes that the cluster is to have, as names of known hosts. Empty to keep the present ones.
     pub nodes: Vec<String>,
     /// The addresses by which the user has given some of them.
@@ -426,6 +429,7 @@ impl Request {
         let mut options = vec![
             ("id", texts(&self.id)),
             ("nodes", texts((!self.nodes.is_empty()).then(|| self.nodes.join(",")))),
+            ("name", texts(&self.cluster_name)),
             ("remove-node", texts(&self.removed_nodes)),
             ("interface", texts(&self.interface)),
             ("track-interface", texts(&self.tracked)),

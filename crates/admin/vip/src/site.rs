@@ -5,6 +5,7 @@ use admin::remote::{self, Host};
 use admin::{Env, Error, host, property, reports};
 use corosync_conf::Section;
 use scheduler::{ClusterState, Settings};
+use snapshot::ring_settings::has_vip_marker;
 use status::protection::Verdict;
 use xml::Document;
 
@@ -19,6 +20,14 @@ reports! {
         OtherNodes { members: String } = Other(
             "This host is already in a cluster of {members}; omit --nodes to keep them. Only 'relevo vip add' changes the nodes, \
              and only while the cluster runs on one of them"
+        ),
+        OtherName { present: String, wanted: String } = Other(
+            "--name applies only to a new cluster, and this one is named '{present}'. Omit the option, or stop the cluster and run \
+             'pcs cluster rename {wanted}'"
+        ),
+        Sample = Other(
+            "This host has the sample corosync.conf of a distribution's package, which lists only the loopback address. If it \
+             runs no cluster that you need, remove that file with 'pcs cluster destroy', and repeat the command"
         ),
         Offline { node: String } = Other("{node} is offline and was not inspected. It needs this release of Relevo, and the same services"),
         Silent { node: String } = Other(
@@ -88,7 +97,7 @@ impl Site {
         let Some(conf) = &site.conf else { return Ok(site) };
 
         let loaded = env.load();
-        let is_own = !nodes.is_empty() && conf.cluster_name() == Some(new_cluster::NAME);
+        let is_own = !nodes.is_empty() && has_vip_marker(conf);
         if is_own && new_cluster::is_unfinished(env, loaded.as_ref().ok()) {
             site.steps = vec![Step::StartCluster, Step::DisableFencing];
         } else {
@@ -97,6 +106,17 @@ impl Site {
             site.skip_offline_nodes(env);
         }
         Ok(site)
+    }
+
+    /// Refuses a name that an existing cluster does not have.
+    pub fn require_name(&self, wanted: Option<&str>) -> Result<(), Error> {
+        let present = self.conf.as_ref().map(|conf| conf.cluster_name().unwrap_or_default());
+        match (present, wanted) {
+            (Some(present), Some(wanted)) if present != wanted => {
+                Err(Error::failed(SiteReport::OtherName { present: present.into(), wanted: wanted.into() }))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn check_cluster(&mut self) -> Result<(), Error> {
@@ -133,6 +153,9 @@ pub(super) fn hosts(env: &mut Env<'_>, nodes: &[String], conf: Option<&Section>)
     let named: Vec<String> = nodes.iter().filter_map(|name| node_named(&members, name).ok()).collect();
     let is_same = nodes.len() == members.len() && members.iter().all(|name| named.contains(name));
     if !nodes.is_empty() && !is_same {
+        if conf::is_sample(conf) {
+            return Err(Error::failed(SiteReport::Sample));
+        }
         return Err(Error::failed(SiteReport::OtherNodes { members: members.join(", ") }));
     }
     conf::hosts(env, conf, Nameless::Refused)

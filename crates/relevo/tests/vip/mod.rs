@@ -220,6 +220,10 @@ fn an_interrupted_setup_continues_but_a_cluster_that_was_stopped_stays_so() {
     let Some(c) = web_hosts("vip-stopped") else { return };
     let add = format!("relevo vip add 172.31.0.100 {NEW_CLUSTER} --yes");
     c.ok("nodo1", &format!("pcs cluster setup relevo nodo1.example.com nodo2.example.com {PATIENT}"));
+
+    // The name does not show that `relevo vip` has created the cluster, and may disable its fencing.
+    c.refused(&add, "pcs cluster start");
+    on_both(&c, "printf 'relevo {\\n    created_by: vip\\n}\\n' >>/etc/corosync/corosync.conf");
     c.ok("nodo1", &add);
     c.ok("nodo1", "pcs cluster disable --all && pcs cluster stop --all");
 

@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use std::slice;
 
 use corosync_conf::Section;
-use snapshot::ring_settings::VIP_CLUSTER;
 
 use super::{NewNode, Origin, Startup, conf, destroy, duplicates, membership, startup};
 use crate::host::{firewall, network};
@@ -60,7 +59,7 @@ pub(super) fn default_addresses(
     conf: &Section,
     host: &Host,
 ) -> Result<Vec<String>, Error> {
-    if conf.cluster_name() == Some(VIP_CLUSTER) {
+    if super::origin::has_automatic_links(conf) {
         let member = |link| conf.nodes().find_map(|node| node.address(link)?.parse().ok());
         let peers = conf.links().into_iter().filter_map(member).collect();
         let question = network::Question { peers, ..network::Question::default() };

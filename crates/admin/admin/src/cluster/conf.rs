@@ -348,3 +348,9 @@ pub fn reload(env: &mut Env<'_>) -> Result<(), Error> {
     env.info(ConfReport::Reloaded);
     Ok(())
 }
+
+/// Whether this is the file that Debian's package `corosync` installs: one placeholder node on the loopback address.
+pub fn is_sample(conf: &Section) -> bool {
+    let nodes = Vec::from_iter(conf.nodes().map(|node| (node.name(), node.address(0))));
+    nodes == [(Some("node1"), Some("127.0.0.1"))] && !conf.is_authenticated()
+}

@@ -29,7 +29,7 @@ pub use membership::{
     remove_from_cib_on, remove_nodes, remove_nodes_from_cib,
 };
 pub use options::OptionReport;
-pub use origin::{Description, Origin, has_only_addresses, is_address_cluster};
+pub use origin::{Description, Origin, VIP_CLUSTER_NAME, has_only_addresses, is_address_cluster};
 pub use plan::{NewNode, Plan, PlanReport, check_name};
 pub use rename::{RenameReport, remove_name_from_cib, rename, rename_node_in_corosync};
 pub use rename_cib::rename_node_in_cib;

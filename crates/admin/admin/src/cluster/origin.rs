@@ -2,7 +2,7 @@
 
 use corosync_conf::Section;
 use serde::{Deserialize, Serialize};
-use snapshot::ring_settings::VIP_CLUSTER;
+use snapshot::ring_settings::has_vip_marker;
 use xml::Document;
 
 use super::conf::{self, ConfReport};
@@ -109,9 +109,18 @@ pub fn has_only_addresses(cib: &Document) -> bool {
     !has_fencing && snapshot::hazards::beside_virtual_ips(cib).is_empty()
 }
 
+/// The name that `relevo vip` gives a new cluster by default.
+pub const VIP_CLUSTER_NAME: &str = "relevo";
+
+/// Whether `relevo vip` has chosen the links of a cluster, so that it may choose those of further nodes too. A cluster that
+/// release 0.5.0 or an earlier one has created has no marker, but always had the default name.
+pub(super) fn has_automatic_links(conf: &Section) -> bool {
+    has_vip_marker(conf) || conf.cluster_name() == Some(VIP_CLUSTER_NAME)
+}
+
 /// Whether `relevo vip` has created a cluster, and it still [`has_only_addresses`].
 pub fn is_address_cluster(conf: &Section, cib: &Document) -> bool {
-    conf.cluster_name() == Some(VIP_CLUSTER) && has_only_addresses(cib)
+    has_automatic_links(conf) && has_only_addresses(cib)
 }
 
 fn shared_files(paths: &Paths) -> Result<Files, Error> {

@@ -5,6 +5,7 @@ use std::net::{IpAddr, ToSocketAddrs};
 
 use cib_model::Pairs;
 use corosync_conf::{MAX_LINKS, Section, address_key};
+use snapshot::ring_settings::VIP_MARKER;
 
 use super::duplicates;
 use super::options::{self, Purpose, Transport};
@@ -126,6 +127,8 @@ pub struct Plan {
     pub crypto: Pairs,
     pub totem: Pairs,
     pub quorum: Pairs,
+    /// The file gets [`VIP_MARKER`].
+    pub is_for_virtual_ips: bool,
 }
 
 impl Default for Plan {
@@ -141,6 +144,7 @@ impl Default for Plan {
             crypto: none(),
             totem: none(),
             quorum: none(),
+            is_for_virtual_ips: false,
         }
     }
 }
@@ -226,6 +230,10 @@ impl Plan {
             [("to_logfile", "yes"), ("logfile", LOG_FILE), ("to_syslog", "yes"), ("timestamp", "on")]
         {
             conf.ensure("logging").set(name, value);
+        }
+        if self.is_for_virtual_ips {
+            let (section, key, value) = VIP_MARKER;
+            conf.ensure(section).set(key, value);
         }
         conf.text()
     }

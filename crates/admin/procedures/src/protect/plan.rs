@@ -8,7 +8,7 @@ use cib_model::{Pairs, vip};
 use fencer::sbd::SbdState;
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, NodeSbd};
-use snapshot::ring_settings::{VIP_DEADTIME, vip_timeouts};
+use snapshot::ring_settings::{VIP_DEADTIME, has_vip_deadtime, vip_timeouts};
 use snapshot::{DeviceTimeouts, RingSettings};
 use status::Remedy;
 use status::fencing_delay::FencingDelay;
@@ -249,7 +249,7 @@ impl Planner<'_> {
             properties.set(&property_name(&self.facts.cib, "stonith-enabled"), "true");
         }
         // Otherwise a node that boots a little later than the others would be fenced.
-        if ring.has_vip_deadtime(&self.facts.cib) {
+        if has_vip_deadtime(&self.facts.cib) {
             properties.set(VIP_DEADTIME.0, "");
         }
         if let Some(gap) = with_ports(self.cluster, &self.facts.ports)

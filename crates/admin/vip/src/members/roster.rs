@@ -158,7 +158,7 @@ impl Roster {
 
         let anchor = Anchor { host: host::known(env.paths)?.find(name), is_local: standing.is_local() };
         let (origin, cib) = anchor.origin(env)?;
-        if origin.conf.cluster_name() == Some(new_cluster::NAME) && new_cluster::is_untouched(&cib) {
+        if snapshot::ring_settings::has_vip_marker(&origin.conf) && new_cluster::is_untouched(&cib) {
             return Ok(None);
         }
         conf::hosts(env, &origin.conf, conf::Nameless::Refused)?;

@@ -240,8 +240,11 @@ pub(super) const SCHEMAS: &[Schema] = &[
             "amf",
             "event",
             "qb",
+            "relevo",
         ],
     ),
+    // Only the administration commands read this section.
+    open("relevo", &[], &[]),
     schema("totem", TOTEM, &["interface"]),
     schema("totem.interface", INTERFACE, &["member"]),
     schema("totem.interface.member", &[("memberaddr", Text)], &[]),
