@@ -222,7 +222,8 @@ fn an_interrupted_setup_continues_but_a_cluster_that_was_stopped_stays_so() {
     c.ok("nodo1", &format!("pcs cluster setup relevo nodo1.example.com nodo2.example.com {PATIENT}"));
 
     // The name does not show that `relevo vip` has created the cluster, and may disable its fencing.
-    c.refused(&add, "pcs cluster start");
+    let (status, text) = c.run("nodo1", &add);
+    assert!(status != 0 && text.contains("pcs cluster start"), "{text}");
     on_both(&c, "printf 'relevo {\\n    created_by: vip\\n}\\n' >>/etc/corosync/corosync.conf");
     c.ok("nodo1", &add);
     c.ok("nodo1", "pcs cluster disable --all && pcs cluster stop --all");

@@ -15,7 +15,7 @@ use super::table::{Cell, Page, Style};
 /// The most problems, the most warnings, and the most lines of an agent's errors.
 const ITEMS_MAX: usize = 3;
 const CAUSES_MAX: usize = 5;
-/// More nodes than this are counted instead of named.
+/// More nodes or addresses than this are counted instead of named.
 const NAMES_MAX: usize = 3;
 
 /// A table has at most `rows_max` rows.
@@ -186,7 +186,7 @@ fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
     };
     let addresses = match &addresses[..] {
         [first, others @ ..] if addresses.len() > NAMES_MAX => format!("{first} and {} more", others.len()),
-        all => all.join(","),
+        all => all.join(", "),
     };
     [
         plain(snapshot.health.service_id(&service.id)),
