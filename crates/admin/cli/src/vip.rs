@@ -68,7 +68,7 @@ const ID: Opt = Opt::single("id", "ID", "The id of the resource (default: vip)")
 const FAST: Opt =
     Opt::flag("fast", "Use the shortest timeouts; a node that is silent for 225 ms counts as failed");
 const QUORUM: Opt = Opt::flag("quorum", "Serve only where a majority of the nodes is in contact");
-const NO_QUORUM: Opt = Opt::flag("no-quorum", "Serve while any node runs, even if a dependent needs quorum");
+const NO_QUORUM: Opt = Opt::flag("no-quorum", "Serve while any node runs, unless a dependent needs quorum");
 const FORCE: Opt =
     Opt::flag("force", "Continue despite a failing check, an address in use, or a refused directive");
 const DRY_RUN: Opt = Opt::flag("dry-run", "Only run the checks and print the commands");

@@ -403,7 +403,7 @@ impl Builder<'_> {
     fn addresses(&mut self, existing: Option<&VirtualIp<'_>>) -> Result<(), Error> {
         let layout = self.layout;
         // Each address records the choice, because any of them may become the first.
-        let chosen_quorum = layout.wanted.request.quorum.or(existing.and_then(QuorumRule::chosen_for));
+        let chosen_quorum = QuorumRule::stored_choice(layout.wanted.request, existing);
         let mut ids = Vec::new();
         for place in &layout.places {
             let ip = Some(place.address.ip);
@@ -439,9 +439,7 @@ impl Builder<'_> {
 
             let mut primitive = self.primitive(Part::Address, &id, parameters);
             primitive.meta.set(vip::FAST, &layout.saved_token);
-            if let Some(rule) = chosen_quorum {
-                primitive.meta.set(vip::QUORUM, if rule == QuorumRule::Majority { "true" } else { "false" });
-            }
+            primitive.meta.set(vip::QUORUM, chosen_quorum);
             self.ensure(primitive)?;
             self.addresses.push(id);
         }

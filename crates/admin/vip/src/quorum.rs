@@ -23,8 +23,7 @@ reports! {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum QuorumRule {
-    /// The addresses are served while any node runs, and so on both sides of a split. Unless the user has chosen this rule, it
-    /// applies only while no dependent needs quorum.
+    /// The addresses are served while any node runs, and so on both sides of a split, unless a dependent needs quorum.
     AnyNode,
     /// They are served only in a partition that has quorum.
     Majority,
@@ -50,10 +49,18 @@ impl QuorumRule {
         if vip.has_majority_rule() { QuorumRule::Majority } else { QuorumRule::AnyNode }
     }
 
-    /// The rule that an option has given to a configured virtual IP.
+    /// The option that reproduces the rule of a configured virtual IP, unless that is the default.
     pub(super) fn chosen_for(vip: &VirtualIp<'_>) -> Option<QuorumRule> {
-        vip.chosen_quorum()
-            .map(|is_needed| if is_needed { QuorumRule::Majority } else { QuorumRule::AnyNode })
+        (vip.chosen_quorum() == Some(true)).then_some(QuorumRule::Majority)
+    }
+
+    /// The value of [`vip::QUORUM`]. `--no-quorum` only withdraws `--quorum`, so that later dependents are still protected.
+    pub(super) fn stored_choice(request: &Request, existing: Option<&VirtualIp<'_>>) -> &'static str {
+        match (request.quorum, existing.and_then(VirtualIp::chosen_quorum)) {
+            (Some(QuorumRule::Majority), _) | (None, Some(true)) => "true",
+            (_, Some(false)) => "false",
+            _ => "",
+        }
     }
 
     pub(super) fn option(self) -> &'static str {
@@ -87,6 +94,12 @@ pub(super) fn notes(layout: &Layout<'_>, site: &Site) -> Vec<String> {
                 "With no-quorum-policy=ignore, {id} is served while any node runs, and nodes that lose contact can both hold the address."
             )];
         }
+        QuorumReason::Configured if quorum.dependents.is_empty() => {
+            return vec![format!(
+                "{} With --no-quorum, it is served while any node runs.",
+                majority_note(id, site)
+            )];
+        }
         QuorumReason::Configured => return vec![majority_note(id, site)],
         QuorumReason::Dependents => {
             let cause = format!("A resource that needs quorum depends on {id}: {dependents}.");
@@ -100,7 +113,7 @@ pub(super) fn notes(layout: &Layout<'_>, site: &Site) -> Vec<String> {
          hold the address; --quorum chooses the majority rule instead."
     )];
     if !quorum.dependents.is_empty() {
-        notes.push(format!("With --no-quorum, a minority keeps the address without {dependents}."));
+        notes.push(format!("With {}=false, a minority keeps the address without {dependents}.", vip::QUORUM));
     }
     let service = layout.wanted.unit.and_then(|unit| manage::with_unit(&site.cib, unit));
     if let Some(service) = service.filter(|service| vip::needs_quorum(*service)) {
@@ -127,5 +140,5 @@ fn majority_note(id: &str, site: &Site) -> String {
             "but each node of this pair has that, so nodes that lose contact can both hold the address"
         }
     };
-    format!("{id} needs quorum, {effect}. With --no-quorum, it is served while any node runs.")
+    format!("{id} needs quorum, {effect}.")
 }

@@ -170,7 +170,8 @@ fn the_quorum_rule_covers_all_parts_and_changes_only_on_request() {
     add(&mut cib, &with(Some(QuorumRule::AnyNode)));
     assert_eq!(needing_quorum(&cib), [""; 0]);
     assert!(add(&mut cib, &with(None)).main.is_empty());
-    assert_eq!(Request::of(&vip::all(&cib)[0]), with(Some(QuorumRule::AnyNode)));
+    assert_eq!(Request::of(&vip::all(&cib)[0]), with(None));
+    assert_eq!(vip::all(&cib)[0].chosen_quorum(), None, "a later dependent must still count");
 }
 
 #[test]

@@ -21,7 +21,8 @@ pub const OWNER: &str = "relevo-vip";
 pub const OWNED_PARAMETER: &str = "CRM_meta_relevo_vip";
 /// The meta attribute of an address with `--fast`: the earlier timeouts, as `TOKEN,TOKEN_COEFFICIENT`.
 pub const FAST: &str = "relevo-vip-fast";
-/// The meta attribute of an address that was given `--quorum` (true) or `--no-quorum` (false).
+/// The meta attribute of an address that was given `--quorum` (true), or whose dependents the administrator has declared
+/// irrelevant to its rule (false).
 pub const QUORUM: &str = "relevo-vip-quorum";
 /// The meta attribute with which a resource runs without quorum, and does not wait for fencing. For the parts of a virtual IP,
 /// [`QuorumRules`] has the last word on quorum.

@@ -19,7 +19,7 @@ pub enum QuorumReason {
     Policy,
     /// The address lacks [`WITHOUT_QUORUM`].
     Configured,
-    /// It was given `--no-quorum`.
+    /// The administrator has set [`super::QUORUM`] to false.
     Waived,
     Dependents,
     NoDependents,
@@ -31,7 +31,7 @@ impl QuorumReason {
         match self {
             QuorumReason::Policy => "policy",
             QuorumReason::Configured => "configured",
-            QuorumReason::Waived => "no-quorum",
+            QuorumReason::Waived => "waived",
             QuorumReason::Dependents => "dependents",
             QuorumReason::NoDependents => "no-dependents",
         }
@@ -64,11 +64,14 @@ impl Quorum {
                 "necesario, porque está configurada la regla de la mayoría"
             ),
             QuorumReason::Waived if self.dependents.is_empty() => {
-                text!("not needed, because of --no-quorum", "no es necesario, debido a --no-quorum")
+                text!(
+                    "not needed, because a meta attribute says so",
+                    "no es necesario, porque lo indica un metaatributo"
+                )
             }
             QuorumReason::Waived => text!(
-                "not needed, because of --no-quorum; a minority keeps the address without {english}",
-                "no es necesario, debido a --no-quorum; una minoría conserva la dirección sin {spanish}"
+                "not needed, because a meta attribute says so; a minority keeps the address without {english}",
+                "no es necesario, porque lo indica un metaatributo; una minoría conserva la dirección sin {spanish}"
             ),
             QuorumReason::Dependents => text!(
                 "needed, because a dependent resource needs it: {english}",
