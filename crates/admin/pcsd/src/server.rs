@@ -83,7 +83,6 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
     let sessions = Sessions::new(settings.session_lifetime);
     let tasks = Tasks::new(directory.clone(), log.clone());
     tokio::spawn(convergence::run(directory.clone(), log.clone()));
-    tokio::spawn(crate::peers::removal::watch(directory.clone(), log.clone()));
     let tls_config = tls.clone();
     let shared = Arc::new(AppState {
         directory,

@@ -34,7 +34,7 @@ pub use agents::vip_notify::Role;
 pub use apply::{Detail, apply};
 pub use conversion::plan_conversion;
 pub use manage::{VirtualIp, list, move_to, remove};
-pub use members::{NodeChange, RemovalReport, runs_later_configuration};
+pub use members::{NodeChange, RemovalReport};
 pub use plan::{Plan, plan};
 pub use quorum::QuorumRule;
 pub use request::{CheckOptions, Millis, Request};

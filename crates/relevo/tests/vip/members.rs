@@ -12,12 +12,12 @@ const REINSTALL: &str =
     "pcs cluster destroy --yes && systemctl stop pcsd && rm -rf /var/lib/pcsd/* && systemctl start pcsd";
 
 /// The command for the hosts whose addresses end in these numbers.
-fn declare(hosts: &[u8]) -> String {
+pub(super) fn declare(hosts: &[u8]) -> String {
     let addresses: Vec<String> = hosts.iter().map(|last| format!("172.31.0.{last}")).collect();
     format!("relevo vip add {IP} --yes --nodes {}", addresses.join(","))
 }
 
-fn trust(c: &Cluster, node: &str, hosts: &[u8]) {
+pub(super) fn trust(c: &Cluster, node: &str, hosts: &[u8]) {
     c.ok(node, "test -e /root/.ssh/id_ed25519 || ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519");
     for last in hosts {
         c.ok(
@@ -36,7 +36,7 @@ fn pair(name: &str) -> Option<Cluster> {
     Some(c)
 }
 
-fn has_changed(c: &Cluster, node: &str, command: &str) -> bool {
+pub(super) fn has_changed(c: &Cluster, node: &str, command: &str) -> bool {
     let text = c.ok(node, &format!("{command} --json 2>/run/messages || {{ cat /run/messages; false; }}"));
     serde_json::from_str::<Value>(&text).unwrap()["changed"].as_bool().unwrap()
 }
@@ -121,7 +121,7 @@ fn nodes_are_renumbered_one_or_both_at_a_time() {
 }
 
 #[test]
-fn a_foreign_or_blocked_host_changes_nothing_and_a_removed_one_stops_serving() {
+fn a_foreign_or_blocked_host_changes_nothing_and_a_removed_one_is_reported() {
     if !test_support::has_tools(&["nft"]) {
         return;
     }
@@ -145,11 +145,17 @@ fn a_foreign_or_blocked_host_changes_nothing_and_a_removed_one_stops_serving() {
 
     c.ok("nodo2", "ip link set eth0 down");
     c.until("nodo2 is offline", |c| c.ok("nodo1", "relevo vip").contains("offline"));
-    converge(&c, "nodo1", &format!("{} --remove-node nodo2", declare(&[11])), 1);
+    let removal = format!("{} --remove-node nodo2", declare(&[11]));
+    assert!(c.ok("nodo1", &format!("{removal} --dry-run")).contains("Run 'pcs cluster destroy' there"));
+    converge(&c, "nodo1", &removal, 1);
     c.ok("nodo2", "ip link set eth0 up");
-    c.until("nodo2 stops", |c| c.run("nodo2", "systemctl is-active corosync").0 != 0);
-    await_holders(&c, &["nodo1"]);
-    converge(&c, "nodo1", &declare(&[11, 12]), 2);
+    await_holders(&c, &["nodo1", "nodo2"]);
+    c.until("the second holder is reported", |c| {
+        c.run("nodo1", "relevo status").1.contains("also answers for")
+    });
+    c.ok("nodo1", &declare(&[11, 12]));
+    c.until("both nodes are healthy", |c| c.ok("nodo1", "relevo vip").matches(": healthy").count() == 2);
+    c.ok("nodo2", "pcs pcsd status");
 
     c.ok("nodo1", "pcs resource disable vip-link-clone vip --wait && relevo vip config | grep -v eth0");
     converge(&c, "nodo1", &declare(&[11, 12]), 2);
@@ -171,20 +177,6 @@ fn a_repeated_command_completes_an_interrupted_renumbering_and_removal() {
     // A removal deletes the node from the CIB last.
     c.ok("nodo1", r#"cibadmin --create --scope nodes --xml-text '<node id="3" uname="nodo3.example.com"/>'"#);
     converge(&c, "nodo1", &format!("{} --remove-node nodo3", declare(&[31, 32])), 2);
-}
-
-#[test]
-fn a_member_that_has_missed_an_addition_does_not_stop_the_new_node() {
-    let Some(c) = pair("vip-stale") else { return };
-    c.ok("nodo2", "pcs cluster stop --force && ip link set eth0 down");
-    c.ok("nodo1", &format!("{} --force && pcs cluster stop --force", declare(&[11, 12, 13])));
-    await_holders(&c, &["nodo3"]);
-
-    c.ok("nodo2", "ip link set eth0 up && systemctl start corosync pacemaker");
-    c.until("nodo2 is online", |c| c.run("nodo2", "relevo vip | grep 'serves 172.31.0.100'").0 == 0);
-    // pcsd compares the configurations every 5 s.
-    c.ok("nodo3", "sleep 12 && systemctl is-active corosync pacemaker");
-    await_holders(&c, &["nodo3"]);
 }
 
 #[test]
@@ -238,17 +230,4 @@ fn a_removal_lists_the_moves_and_needs_force_to_stop_a_service() {
     assert!(plan.contains("data stops on nodo1.example.com and cannot run elsewhere."), "{plan}");
     assert!(plan.contains("vip moves from nodo1.example.com to nodo2.example.com."), "{plan}");
     await_holders(&c, &["nodo2"]);
-}
-
-#[test]
-fn a_removed_host_stops_also_in_a_cluster_with_other_resources() {
-    let Some(c) = pair("vip-removed") else { return };
-    c.ok("nodo1", "pcs resource create data ocf:pacemaker:Dummy --wait");
-    c.ok("nodo2", "ip link set eth0 down");
-    c.until("nodo2 is offline", |c| c.ok("nodo1", "relevo vip").contains("offline"));
-    c.ok("nodo1", &format!("{} --remove-node nodo2 --force", declare(&[11])));
-
-    c.ok("nodo2", "ip link set eth0 up");
-    c.until("nodo2 stops", |c| c.run("nodo2", "systemctl is-active corosync").0 != 0);
-    await_holders(&c, &["nodo1"]);
 }

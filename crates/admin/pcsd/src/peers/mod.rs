@@ -5,4 +5,3 @@ pub mod convergence;
 pub mod daemons;
 pub mod forward;
 pub mod overview;
-pub mod removal;

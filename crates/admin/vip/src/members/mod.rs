@@ -16,5 +16,4 @@ pub use change::NodeChange;
 pub(crate) use changes::plan;
 pub use removal::RemovalReport;
 pub(crate) use roster::Roster;
-pub use standing::runs_later_configuration;
 pub(crate) use standing::{Standing, describe};

@@ -88,8 +88,6 @@ pub(crate) struct Standing {
     pub(super) partition: BTreeSet<String>,
     /// The links that do not work to one of those nodes.
     pub(super) failed_links: BTreeSet<usize>,
-    /// The version of the configuration with which it runs.
-    epochs: Option<cib::Epochs>,
     pub(super) content: Content,
     /// The virtual IPs in its CIB, and those of them that it holds.
     pub(super) configured: Vec<IpAddr>,
@@ -121,7 +119,6 @@ impl Standing {
         let cib = match store.load() {
             Ok(cib) => {
                 standing.is_running = true;
-                standing.epochs = Some(cib::Version::of(cib.root_element()).epochs());
                 standing.node = store.local_node().ok();
                 standing
                     .partition
@@ -214,14 +211,6 @@ pub(super) fn ask_all(env: &mut Env<'_>, hosts: &[Host]) -> Result<BTreeMap<Stri
         answers.insert(node, answer);
     }
     Ok(answers)
-}
-
-/// Whether an answer to [`Question::Standing`] comes from a node that runs with a later configuration than `own`.
-#[must_use]
-pub fn runs_later_configuration(answer: &str, own: cib::Epochs) -> bool {
-    let Ok(Ok(standing)) = serde_json::from_str::<Result<Standing, String>>(answer) else { return false };
-    let is_online = standing.node.as_ref().is_some_and(|node| standing.partition.contains(node));
-    is_online && standing.epochs > Some(own)
 }
 
 /// This node's answer to [`Question::Description`].
