@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::common::ssh::{WITH_PASSWORD, machines_with_ssh, start_server};
+use crate::common::ssh::{WITH_PASSWORD, limit_connections, machines_with_ssh, start_server};
 use crate::common::{Cluster, cluster, cluster_with_recorder};
 
 const NODES: [&str; 2] = ["nodo1", "nodo2"];
@@ -272,6 +272,26 @@ fn add_app(c: &Cluster) {
          relevo apply - --yes && test -e /run/app/state && echo original >/run/app/state",
     );
     c.ok("nodo1", "pcs resource move db-clone nodo1.example.com --promoted; crm_resource --wait");
+}
+
+#[test]
+fn a_rolling_reboot_stays_within_a_limit_on_ssh_connections() {
+    if !test_support::has_tools(&["iptables"]) {
+        return;
+    }
+    let Some(c) = pair("rolling-limit") else { return };
+    limit_connections(&c, "nodo2");
+    // The firewall starts before sshd, and counts the attempts that fail meanwhile.
+    c.ok(
+        "nodo2",
+        "iptables-save >/root/rules && echo 'iptables-restore </root/rules && sleep 8' >/root/at-boot",
+    );
+
+    let output = with_reboots(&c, "nodo1", &format!("{ROLLING} --reboot"));
+    assert!(output.contains("by itself") && !output.contains("Error"), "{output}");
+    serve_reboots(&c);
+    assert_eq!(counts(&c, "boots"), "11");
+    assert_finished(&c);
 }
 
 #[test]

@@ -83,7 +83,10 @@ pub fn run(command: &Command, arguments: Vec<OsString>, programs: Vec<&'static s
         }
         Parsed::Run(form, mut call) => {
             call.programs = programs;
-            let status = (form.run)(&call)?;
+            let exit = (form.run)(&call);
+            admin::remote::ssh::close_connections();
+
+            let status = exit?;
             if !call.is_json()
                 && let Some(advice) = no_cluster::advice(command, form, status)
             {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use admin::cluster::conf;
 use admin::host::{self, network};
-use admin::remote::ssh::{self, Prompts, Ssh};
+use admin::remote::ssh::{self, LoginError, Prompts, Ssh};
 use admin::remote::{self, Body, Host, KnownHosts};
 use corosync_conf::Section;
 use pcs::context::Context;
@@ -143,7 +143,7 @@ impl Search<'_> {
         addresses: &[String],
         unclaimed: &[String],
         prompts: Prompts,
-    ) -> Result<String, String> {
+    ) -> Result<String, LoginError> {
         let stored = self.stored.hosts.get(name);
         let mut candidates = Vec::from_iter(stored.filter(|_| addresses == self.addresses_of(name)).cloned());
         for known in
@@ -168,7 +168,7 @@ impl Search<'_> {
             }
         }
         self.logins.addresses.remove(name);
-        Err(first_cause.unwrap_or_default())
+        Err(first_cause.unwrap_or_else(|| LoginError::Refused("it has no address".into())))
     }
 
     fn reach_given(
@@ -225,7 +225,7 @@ impl Search<'_> {
         context: &mut Context<'_>,
         name: &str,
         addresses: &[String],
-        cause: &str,
+        cause: &LoginError,
     ) -> Result<(), Failure> {
         let up = addresses.iter().find(|address| network::is_up(address));
         if up.is_none() && self.member_named(name).is_some() {

@@ -3,7 +3,7 @@
 use admin::cluster::conf;
 use admin::host::{self, PcsdStatus};
 use admin::remote::Administrator;
-use admin::remote::ssh::{Prompts, Ssh};
+use admin::remote::ssh::{LoginError, Prompts, Ssh};
 use pcs::context::Context;
 use pcs::report::Failure;
 use pcs::standalone;
@@ -110,7 +110,7 @@ fn find_access(
 }
 
 /// A password would not help with a name that does not resolve.
-pub(crate) fn require_resolvable(host: &str, cause: &str) -> Result<(), Failure> {
+pub(crate) fn require_resolvable(host: &str, cause: &LoginError) -> Result<(), Failure> {
     if sys::names::address(host).is_ok_and(|found| found.is_empty()) {
         return Err(Failure::error(format!(
             "The name {host} does not resolve, and the login has failed ({cause}). Give the hosts by their addresses, as in \
@@ -121,7 +121,11 @@ pub(crate) fn require_resolvable(host: &str, cause: &str) -> Result<(), Failure>
 }
 
 /// Why there is no login on a host, and how to get one over SSH.
-pub(crate) fn refusal(node: &str, address: &str, cause: &str) -> String {
+pub(crate) fn refusal(node: &str, address: &str, cause: &LoginError) -> String {
+    if let LoginError::ChangedKey(_) = cause {
+        return format!("{node} cannot be reached over SSH ({cause}), and pcsd is not authenticated");
+    }
+
     let remedy = match Administrator::of_process() {
         Some(_) => {
             "Passwords need a terminal, and an SSH agent needs 'sudo --preserve-env=SSH_AUTH_SOCK'".into()

@@ -244,8 +244,10 @@ impl Shell {
                 required: command.skill,
             });
         }
-        run(self, arguments)
-            .map_err(|error| if matches!(error, Error::BadArguments) { command.usage() } else { error })
+
+        let result = run(self, arguments);
+        admin::remote::ssh::close_connections();
+        result.map_err(|error| if matches!(error, Error::BadArguments) { command.usage() } else { error })
     }
 
     /// Leaves the levels that were entered for one command. As in crmsh, its changes are committed without a question.

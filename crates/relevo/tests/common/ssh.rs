@@ -45,3 +45,9 @@ pub fn machines_with_ssh(name: &str, nodes: u8) -> Option<Cluster> {
     }
     Some(c)
 }
+
+/// Applies the rule of `ufw limit ssh`, which rejects the sixth new connection from one source within 30 s.
+pub fn limit_connections(c: &Cluster, node: &str) {
+    let rule = "iptables -A INPUT -p tcp --dport 22 -m conntrack --ctstate NEW -m recent";
+    c.ok(node, &format!("{rule} --set && {rule} --update --seconds 30 --hitcount 6 -j REJECT"));
+}

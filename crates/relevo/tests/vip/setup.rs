@@ -52,6 +52,18 @@ fn a_pair_is_set_up_by_address_and_changed_without_surprises() {
 }
 
 #[test]
+fn the_setup_logs_in_once_and_leaves_no_connection_open() {
+    let Some(c) = stock_hosts("vip-one-login", 2) else { return };
+    c.ok("nodo1", "printf '%s\\n' 'RemoteCommand tmux' 'ControlPersist yes' >/root/.ssh/config");
+    let logins = || c.ok("nodo2", "cat /var/log/sshd.log").matches("Accepted ").count();
+    let before = logins();
+
+    let text =
+        c.ok("nodo1", "relevo vip add 172.31.0.100 --nodes 172.31.0.11,172.31.0.12 --yes && ! pidof ssh");
+    assert_eq!(logins(), before + 1, "{text}");
+}
+
+#[test]
 fn the_setup_obeys_the_policy_for_host_keys_and_tests_scripts_as_the_daemon_runs_them() {
     let Some(c) = stock_hosts("vip-policy", 2) else { return };
     let add = "relevo vip add 172.31.0.100 --nodes 172.31.0.11,172.31.0.12 --yes";

@@ -8,6 +8,7 @@ use pcsd_client::{Connection, Request, send_on, send_over};
 use tokio::runtime::Runtime;
 
 use super::ssh::Ssh;
+use super::ssh_connection::block_interruptions;
 use super::{Host, responses};
 
 /// The body of a request.
@@ -31,14 +32,29 @@ pub struct Call {
     pub timeout: Duration,
 }
 
+/// How a request reaches its host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Transport {
+    Pcsd,
+    Ssh,
+}
+
+impl Transport {
+    fn advice(self) -> &'static str {
+        match self {
+            Transport::Pcsd => {
+                ", check if pcsd is running there or try setting higher timeout with --request-timeout option"
+            }
+            Transport::Ssh => " over SSH",
+        }
+    }
+}
+
 /// Why there is no usable response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReplyError {
-    #[error(
-        "Unable to connect to {node}, check if pcsd is running there or try setting higher timeout with \
-         --request-timeout option ({cause})"
-    )]
-    Unreachable { node: String, cause: String },
+    #[error("Unable to connect to {node}{} ({cause})", transport.advice())]
+    Unreachable { node: String, transport: Transport, cause: String },
     #[error("Unable to authenticate to {0} - (HTTP error: 401), try running 'pcs host auth {0}'")]
     Unauthorized(String),
     #[error("{0}: Permission denied - (HTTP error: 403)")]
@@ -73,13 +89,6 @@ static CONNECTIONS: Mutex<BTreeMap<(String, u16), (Connection, Instant)>> = Mute
 static RUNTIME: LazyLock<std::io::Result<Runtime>> = LazyLock::new(|| {
     tokio::runtime::Builder::new_current_thread().enable_all().on_thread_start(block_interruptions).build()
 });
-
-/// While a procedure blocks these signals, the kernel would deliver them to a thread that resolves names, and end the process.
-fn block_interruptions() {
-    use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
-
-    let _ = SignalFd::new(&[SIGINT, SIGHUP, SIGTERM]);
-}
 
 /// Sends requests to several hosts in parallel, on the calling thread.
 #[derive(Debug)]
@@ -169,7 +178,7 @@ async fn perform(call: Call) -> (Host, Reply) {
     }
     let reply = match answer {
         Ok((status, body)) => classify(&host, &request.path, status, body),
-        Err(cause) => Err(ReplyError::Unreachable { node: host.name.clone(), cause: cause.to_string() }),
+        Err(cause) => Err(unreachable(&host, Transport::Pcsd, &cause)),
     };
     (host, reply)
 }
@@ -177,9 +186,13 @@ async fn perform(call: Call) -> (Host, Reply) {
 async fn perform_over_ssh(ssh: Ssh, call: Call) -> (Host, Reply) {
     let reply = match ssh.send(&call).await {
         Ok((status, body)) => classify(&call.host, &call.path, status, body),
-        Err(cause) => Err(ReplyError::Unreachable { node: call.host.name.clone(), cause: cause.to_string() }),
+        Err(cause) => Err(unreachable(&call.host, Transport::Ssh, &cause)),
     };
     (call.host, reply)
+}
+
+fn unreachable(host: &Host, transport: Transport, cause: &impl ToString) -> ReplyError {
+    ReplyError::Unreachable { node: host.name.clone(), transport, cause: cause.to_string() }
 }
 
 fn classify(host: &Host, path: &str, status: u16, body: String) -> Reply {

@@ -28,10 +28,11 @@ pub mod responses;
 #[allow(clippy::disallowed_methods, reason = "only the client sends requests, and it handles a dry run")]
 pub mod ssh;
 #[allow(clippy::disallowed_methods, reason = "a login changes nothing")]
+mod ssh_connection;
 mod sudo_login;
 mod transfer;
 
-pub use client::{Body, Call, CallEvent, Client, Reply, ReplyError};
+pub use client::{Body, Call, CallEvent, Client, Reply, ReplyError, Transport};
 pub use fan_out::{
     Outcome, Skip, broadcast, broadcast_quietly, call_all, call_each, calls, fan_out, json, names, online,
     query_one, responding,

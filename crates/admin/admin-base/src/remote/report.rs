@@ -1,6 +1,6 @@
 //! Reports about requests to other hosts.
 
-use super::ReplyError;
+use super::{ReplyError, Transport};
 use crate::report::{phrases, quoted_list};
 use crate::{Error, Report, reports};
 
@@ -11,6 +11,8 @@ reports! {
             "{node}: Unable to connect to {node}, check if pcsd is running there or try setting higher timeout with \
              --request-timeout option ({reason})"
         ),
+        UnreachableOverSsh { node: String, reason: String } =
+            NodeCommunicationErrorUnableToConnect("{node}: Unable to connect to {node} over SSH ({reason})"),
         Unauthorized { node: String } = NodeCommunicationErrorNotAuthorized(
             "{node}: Unable to authenticate to {node} (HTTP error: 401), try running 'pcs host auth {node}'"
         ),
@@ -36,7 +38,7 @@ impl crate::report::Kind for ReplyError {
 
     fn payload(&self) -> crate::report::Payload {
         let (node, reason) = match self {
-            ReplyError::Unreachable { node, cause } => (node, cause.clone()),
+            ReplyError::Unreachable { node, cause, .. } => (node, cause.clone()),
             ReplyError::Unauthorized(node) => (node, "HTTP error: 401".into()),
             ReplyError::Denied(node) => (node, "HTTP error: 403".into()),
             ReplyError::Status { node, status, .. } => (node, format!("HTTP error: {status}")),
@@ -50,7 +52,12 @@ impl ReplyError {
     /// The error as most operations report it: it starts with the node, and gives the node's own reason if there is one.
     pub fn report(&self) -> Report {
         Report::new(match self.clone() {
-            ReplyError::Unreachable { node, cause } => RequestReport::Unreachable { node, reason: cause },
+            ReplyError::Unreachable { node, transport: Transport::Pcsd, cause } => {
+                RequestReport::Unreachable { node, reason: cause }
+            }
+            ReplyError::Unreachable { node, transport: Transport::Ssh, cause } => {
+                RequestReport::UnreachableOverSsh { node, reason: cause }
+            }
             ReplyError::Unauthorized(node) => RequestReport::Unauthorized { node },
             ReplyError::Status { node, status: 404, .. } => RequestReport::Unsupported { node },
             ReplyError::Status { node, body, .. } if !body.trim().is_empty() => {

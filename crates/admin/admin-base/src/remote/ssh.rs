@@ -5,15 +5,18 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::os::unix::fs::MetadataExt;
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use base::shell::quote;
+use base::shell::{quote, word};
 use corosync_conf::Section;
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
 
-use super::sudo_login::{self, Administrator, SudoLogin};
+pub use super::ssh_connection::close_connections;
+use super::ssh_connection::{Route, run};
+use super::sudo_login::{Administrator, SudoLogin};
 use super::{Body, Call, Host, KnownHosts};
 
 /// The call that lists the clients of a quorum server.
@@ -24,8 +27,8 @@ pub const TOKEN_CALL: &str = "relevo_token";
 pub const OPTION: &str = "call";
 /// Operations take a host with a token as authenticated. ssh authenticates by itself, so this one is never sent.
 const TOKEN: &str = "ssh";
-pub(super) const CLIENT_OPTIONS: [&str; 7] =
-    ["-T", "-o", "LogLevel=ERROR", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=15"];
+/// The exit status of ssh when it has no connection.
+pub const DISCONNECTED: i32 = 255;
 /// The exit status of a shell that cannot find a program.
 const NOT_FOUND: i32 = 127;
 
@@ -44,10 +47,55 @@ pub struct Response {
 }
 
 /// Whether ssh may ask the user for a password or a passphrase.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Prompts {
     Never,
     Allowed,
+}
+
+impl Prompts {
+    pub(super) fn option(self) -> Option<&'static str> {
+        (self == Prompts::Never).then_some("-oBatchMode=yes")
+    }
+}
+
+/// Why there is no login on a host.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum LoginError {
+    /// It has the commands that remove the old key from each file.
+    #[error(
+        "Host key verification failed, because the key has changed. If the host was reinstalled, remove the old key: {}",
+        .0.join(" && ")
+    )]
+    ChangedKey(Vec<String>),
+    /// The message of ssh or sudo.
+    #[error("{0}")]
+    Refused(String),
+}
+
+impl LoginError {
+    /// From the messages of the logins that were tried. Under sudo, root and the user each have a file of known keys.
+    fn of(refusals: &[String]) -> LoginError {
+        let last = refusals.last().cloned().unwrap_or_default();
+        let mut removals: Vec<String> = refusals.iter().filter_map(|message| key_removal(message)).collect();
+        removals.dedup();
+        if removals.is_empty() || !last.contains(KEY_REFUSED) {
+            return LoginError::Refused(last);
+        }
+        LoginError::ChangedKey(removals)
+    }
+}
+
+/// The command that removes the key which, according to a message of ssh, has changed.
+fn key_removal(message: &str) -> Option<String> {
+    let after = |start: &str| message.lines().find_map(|line| line.trim().strip_prefix(start));
+    let (file, _line) = after("Offending ")?.split_once(" key in ")?.1.rsplit_once(':')?;
+    let (host, _) = message.split_once("ost key for ")?.1.split_once(" has changed")?;
+
+    // ssh-keygen replaces the file, so it must run as the owner.
+    let owner = std::fs::metadata(file).ok()?.uid();
+    let sudo = if owner == 0 && Administrator::of_process().is_some() { "sudo " } else { "" };
+    Some(format!("{sudo}ssh-keygen -f {} -R {}", word(file), word(host)))
 }
 
 /// The hosts that are reached over SSH.
@@ -88,16 +136,6 @@ pub(super) const KEY_REFUSED: &str = "Host key verification failed";
 fn logins() -> MutexGuard<'static, BTreeMap<String, Option<SudoLogin>>> {
     static LOGINS: Mutex<BTreeMap<String, Option<SudoLogin>>> = Mutex::new(BTreeMap::new());
     LOGINS.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// The option with which an ssh that cannot ask treats an unknown host key. `client` is ssh with the options of the login.
-///
-/// The configured `StrictHostKeyChecking` applies, except that its default, which would ask, accepts a new key. There is no
-/// option if the configuration cannot be read, so that ssh reports the cause.
-pub(super) fn host_key_option(mut client: Command, address: &str) -> Option<&'static str> {
-    let settings = sudo_login::run(client.args(["-G", "--", address]), "").ok()?;
-    let would_ask = settings.lines().any(|line| line == "stricthostkeychecking ask");
-    would_ask.then_some("-oStrictHostKeyChecking=accept-new")
 }
 
 /// Whether the text is one of this host's IP addresses.
@@ -166,22 +204,23 @@ impl Ssh {
     /// Finds a login for the later commands on a host: that of root, or else that of the user who has run sudo.
     ///
     /// # Errors
-    /// The message of ssh or sudo, if neither login works.
-    pub fn log_in(&self, host: &str, prompts: Prompts) -> Result<(), String> {
+    /// If neither login works.
+    pub fn log_in(&self, host: &str, prompts: Prompts) -> Result<(), LoginError> {
         let address = self.address(host);
         if logins().contains_key(address) {
             return Ok(());
         }
 
-        let login = match sudo_login::run(&mut self.command(host, "true", Prompts::Never), "") {
-            Ok(_) => None,
-            Err(refusal) => {
-                // A key that root's ssh has refused is good only if the user has accepted it before.
-                let needs_known_key = refusal.contains(KEY_REFUSED);
-                let user = Administrator::of_process().ok_or(refusal)?;
-                Some(SudoLogin::open(user, address, prompts, needs_known_key)?)
-            }
-        };
+        let login =
+            match (run(&mut self.command(host, "true", Prompts::Never), ""), Administrator::of_process()) {
+                (Ok(_), _) => None,
+                (Err(of_root), None) => return Err(LoginError::of(&[of_root])),
+                (Err(of_root), Some(user)) => {
+                    // A key that root's ssh has refused is good only if the user has accepted it before.
+                    let login = SudoLogin::open(user, address, prompts, of_root.contains(KEY_REFUSED));
+                    Some(login.map_err(|of_user| LoginError::of(&[of_root, of_user]))?)
+                }
+            };
         logins().insert(address.into(), login);
         Ok(())
     }
@@ -228,37 +267,35 @@ impl Ssh {
         self.users.get(host).map_or("root", String::as_str)
     }
 
-    /// A command that runs a shell script as root on a host.
+    /// A command that runs a shell script as root on a host. This opens the connection; if that fails, the command fails as
+    /// ssh has.
     pub fn command(&self, host: &str, script: &str, prompts: Prompts) -> Command {
         if host == self.local {
-            let mut command = Command::new("/bin/sh");
-            command.args(["-c", script]);
-            return command;
-        }
-        if let Some(Some(login)) = logins().get(self.address(host)) {
-            return login.command(script);
+            return shell(script);
         }
 
-        let mut command = self.client(host);
-        command.args(host_key_option(self.client(host), self.address(host)));
-        command.args(self.forwards_agent.then_some("-A")).args(CLIENT_OPTIONS);
-        if prompts == Prompts::Never {
-            command.args(["-o", "BatchMode=yes"]);
-        }
+        let sudo_login = logins().get(self.address(host)).cloned().flatten();
+        let command = match sudo_login {
+            Some(login) => login.command(script),
+            None => self.direct_command(host, script, prompts),
+        };
+        command.unwrap_or_else(|message| {
+            shell(&format!("printf '%s\\n' {} >&2; exit {DISCONNECTED}", quote(&message)))
+        })
+    }
+
+    fn direct_command(&self, host: &str, script: &str, prompts: Prompts) -> Result<Command, String> {
+        let mut options = self.options.clone();
+        options.extend(["-l".into(), self.user(host).into()]);
+        options.extend(self.forwards_agent.then(|| "-A".into()));
+        let route = Route { runs_as: None, options, address: self.address(host).into() };
+
         let sudo = match (self.user(host), self.forwards_agent) {
             ("root", _) => "",
             (_, false) => "sudo -n -H ",
             (_, true) => "sudo -n -H --preserve-env=SSH_AUTH_SOCK ",
         };
-        command.args(["--", self.address(host)]);
-        command.arg(format!("{sudo}/bin/sh -c {}", quote(script)));
-        command
-    }
-
-    fn client(&self, host: &str) -> Command {
-        let mut command = Command::new("ssh");
-        command.args(&self.options).args(["-l", self.user(host)]);
-        command
+        route.command(&format!("{sudo}/bin/sh -c {}", quote(script)), prompts)
     }
 
     /// A command that runs one of Relevo's programs as root on a host.
@@ -268,7 +305,7 @@ impl Ssh {
             command.args(words);
             return command;
         }
-        let words: Vec<String> = words.iter().map(|word| quote(word)).collect();
+        let words: Vec<String> = words.iter().map(|text| quote(text)).collect();
         self.command(host, &format!("exec relevo {}", words.join(" ")), Prompts::Never)
     }
 
@@ -282,15 +319,17 @@ impl Ssh {
         };
         let request = Request { name: name.ok_or(Failure::Unsupported)?.into(), fields };
         let script = qnetd_script(&request);
-        let (command, input) = match &script {
-            Some(script) => (self.command(&call.host.name, script, Prompts::Never), String::new()),
-            None => (
-                self.program(&call.host.name, &["pcsd", &format!("--{OPTION}")]),
-                serde_json::json!(request).to_string(),
-            ),
-        };
+        let input = if script.is_some() { String::new() } else { serde_json::json!(request).to_string() };
         let input = self.input(&call.host.name) + &input;
-        let output = tokio::time::timeout(call.timeout, exchange(command, input)).await;
+
+        // A login blocks, and must not delay the requests to other hosts.
+        let (ssh, host, own_script) = (self.clone(), call.host.name.clone(), script.clone());
+        let command = tokio::task::spawn_blocking(move || match own_script {
+            Some(script) => ssh.command(&host, &script, Prompts::Never),
+            None => ssh.program(&host, &["pcsd", &format!("--{OPTION}")]),
+        });
+        let output =
+            tokio::time::timeout(call.timeout, async { exchange(command.await?, input).await }).await;
         let output = output.map_err(|_| Failure::Timeout(call.timeout.as_secs()))??;
         let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
         // The login scripts of the remote user may have printed something first.
@@ -303,6 +342,12 @@ impl Ssh {
             _ => Err(Failure::Exited(stderr.trim().into())),
         }
     }
+}
+
+fn shell(script: &str) -> Command {
+    let mut command = Command::new("/bin/sh");
+    command.args(["-c", script]);
+    command
 }
 
 async fn exchange(command: Command, input: String) -> std::io::Result<std::process::Output> {
@@ -354,29 +399,27 @@ mod tests {
         }
     }
 
+    /// The messages are those of OpenSSH 9.2, without their banner.
     #[test]
-    fn a_host_name_is_never_taken_for_an_option() {
-        let ssh = Ssh { users: [("-oX".into(), "ana".into())].into(), ..Ssh::default() };
-        let command = ssh.command("-oX", "true", Prompts::Never);
-        let words: Vec<_> = command.get_args().filter_map(|word| word.to_str()).collect();
-        assert!(words.starts_with(&["-l", "ana"]), "{words:?}");
-        assert!(words.ends_with(&["--", "-oX", "sudo -n -H /bin/sh -c 'true'"]), "{words:?}");
-    }
-
-    #[test]
-    fn only_the_default_policy_for_host_keys_is_replaced() {
-        if !test_support::has_tools(&["ssh"]) {
-            return;
-        }
+    fn a_changed_host_key_names_each_file_that_has_the_old_one() {
         let scratch = tempfile::tempdir().unwrap();
-        let file = scratch.path().join("config");
-        std::fs::write(&file, "Match host strict user root\nStrictHostKeyChecking yes\n").unwrap();
-
-        let ssh = Ssh { options: vec![format!("-F{}", file.display())], ..Ssh::default() };
-        let accepts_new = |host| {
-            let command = ssh.command(host, "true", Prompts::Never);
-            command.get_args().any(|word| word.to_string_lossy().contains("accept-new"))
+        let files = ["of-root", "of-user"].map(|name| scratch.path().join(name).display().to_string());
+        let changed = files.each_ref().map(|file| {
+            std::fs::write(file, "").unwrap();
+            format!(
+                "Offending ED25519 key in {file}:1\r\nHost key for lb2 has changed and you have requested strict \
+                 checking.\r\nHost key verification failed."
+            )
+        });
+        let named = |refusals: &[String]| {
+            let text = LoginError::of(refusals).to_string();
+            files.each_ref().map(|file| text.contains(&format!("ssh-keygen -f {file} -R lb2")))
         };
-        assert!(accepts_new("other") && !accepts_new("strict"));
+        assert_eq!(named(&changed), [true, true]);
+
+        let unknown = "No ED25519 host key is known for lb2 and you have requested strict checking.\r\n\
+                       Host key verification failed.";
+        assert_eq!(named(&[changed[0].clone(), unknown.into()]), [true, false]);
+        assert_eq!(named(&[changed[0].clone(), "sudo: a password is required".into()]), [false, false]);
     }
 }

@@ -290,7 +290,11 @@ mod tests {
     #[test]
     fn a_connected_node_whose_pcsd_is_silent_needs_an_open_port() {
         let remedy = |cause: &str, is_connected| {
-            let error = ReplyError::Unreachable { node: "n2".into(), cause: cause.into() };
+            let error = ReplyError::Unreachable {
+                node: "n2".into(),
+                transport: admin::remote::Transport::Pcsd,
+                cause: cause.into(),
+            };
             let advice = Advice::for_unreachable([127, 0, 0, 1].into());
             of_error("n2", &error, is_connected, Some(advice)).unwrap().remedy.unwrap()
         };

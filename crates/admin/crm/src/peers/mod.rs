@@ -224,10 +224,8 @@ impl Peers {
         command: impl Fn(&str) -> Command + Sync,
     ) -> Vec<Result<Output, Error>> {
         std::thread::scope(|scope| {
-            let start = |node| {
-                let command = command(node);
-                scope.spawn(|| command_output(command))
-            };
+            let command = &command;
+            let start = |node| scope.spawn(move || command_output(command(node)));
             let threads: Vec<_> = nodes.iter().map(String::as_str).map(start).collect();
             let outputs = threads
                 .into_iter()

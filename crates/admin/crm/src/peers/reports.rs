@@ -64,8 +64,8 @@ impl Failures {
     /// The text of a report. Where the original advises a command of pcs, the advice is replaced.
     fn text(&self, report: &Report) -> String {
         let unreachable = match (report.kind(), report.kind()) {
-            (Some(RequestReport::Unreachable { node, reason }), _) => Some((node, reason)),
-            (_, Some(ReplyError::Unreachable { node, cause })) => Some((node, cause)),
+            (Some(RequestReport::UnreachableOverSsh { node, reason }), _) => Some((node, reason)),
+            (_, Some(ReplyError::Unreachable { node, cause, .. })) => Some((node, cause)),
             _ => None,
         };
         let text = match (unreachable, report.kind()) {

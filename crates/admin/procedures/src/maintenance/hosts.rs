@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use admin::cluster::conf;
 use admin::remote::Administrator;
-use admin::remote::ssh::{Prompts, Ssh};
+use admin::remote::ssh::{DISCONNECTED, Prompts, Ssh};
 use admin::{Env, Error, reports};
 use base::shell::quote;
 use sys::child::Spawn;
@@ -27,8 +27,6 @@ const SHORT_TIMEOUT_S: u64 = 60;
 const BOOT_TIMEOUT_S: u64 = 50;
 /// The variables that the local node takes from the caller.
 const LOGIN_VARIABLES: [&str; 6] = ["PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG"];
-/// The exit status of ssh when it has lost the connection.
-const DISCONNECTED: i32 = 255;
 
 reports! {
     enum HostReport {
@@ -76,8 +74,9 @@ impl Hosts {
 
         let ssh = &self.ssh;
         if ssh.users.is_empty() && Administrator::of_process().is_some() {
-            ssh.log_in(node, Prompts::Never)
-                .map_err(|reason| Error::failed(HostReport::Failed { node: node.into(), reason }))?;
+            ssh.log_in(node, Prompts::Never).map_err(|error| {
+                Error::failed(HostReport::Failed { node: node.into(), reason: error.to_string() })
+            })?;
         }
 
         let command = ssh.command(node, script, Prompts::Never);
@@ -288,9 +287,6 @@ fn checked(node: &str, result: Result<sys::Finished, sys::RunError>) -> Result<S
             "the connection or the command ended without a message".into()
         }
         Ok(finished) => finished.stderr_text().trim().into(),
-        Err(sys::RunError::Io(error)) if error.kind() == std::io::ErrorKind::NotFound => {
-            format!("cannot run ssh on this node: {error}; check that the OpenSSH client is installed")
-        }
         Err(error) => error.to_string(),
     };
     Err(Error::failed(HostReport::Failed { node: node.into(), reason }))

@@ -214,7 +214,7 @@ fn make(parsed: &Parsed, now: &jiff::Zoned, span: Span) -> Result<(), String> {
         replace: false,
     };
     let remote_shell = |node: &str| {
-        let mut words = parsed.value("rsh").unwrap_or("ssh -T").split_whitespace();
+        let mut words = parsed.value("rsh").unwrap_or("ssh -T -oRemoteCommand=none").split_whitespace();
         let mut command = Command::new(words.next().unwrap_or("ssh"));
         command.args(words).args(["-l", parsed.value("user").unwrap_or("root"), node, "--", "sh", "-s"]);
         command

@@ -53,7 +53,10 @@ impl Peers {
     /// When the change failed on a member.
     pub fn distribute(&self, delivery: &Delivery<'_>) -> Result<(), Failure> {
         for (node, is_member) in &self.nodes {
-            let Err(reason) = distribute_to(&self.login, node, delivery) else { continue };
+            let result = distribute_to(&self.login, node, delivery);
+            admin::remote::ssh::close_connections();
+
+            let Err(reason) = result else { continue };
             if *is_member {
                 let text = format!(
                     "could not update node {node}: {reason}; give root an ssh key for it, then run: \
