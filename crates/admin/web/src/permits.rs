@@ -13,12 +13,23 @@ pub struct Permit {
     pub is_group: bool,
     pub name: String,
     pub allow: Vec<Permission>,
+    /// The groups of a user on this node.
+    pub groups: Vec<String>,
 }
+
+/// Only its members can log in, so its entry applies to every user.
+const EVERYONE: &str = "haclient";
+/// Has all permissions, whatever the entries say.
+const SUPERUSER: &str = "hacluster";
+/// The start of the name of a field that asks to reduce a group's entry.
+const REDUCE: &str = "reduce:";
 
 /// The state of the form for an entry.
 #[derive(Debug, Clone, Default)]
 pub struct Draft {
     pub permit: Permit,
+    /// The groups whose entries are to be reduced to the permissions of this one.
+    pub reduced: Vec<String>,
     /// Whether the entry was chosen before the form was opened.
     pub is_fixed: bool,
     /// A hash of the list when the form was rendered.
@@ -57,7 +68,43 @@ impl Permit {
             is_group: form.text("type") == "group",
             name: form.text("name").to_string(),
             allow: Permission::ALL.into_iter().filter(|right| form.has(right.name())).collect(),
+            groups: Vec::new(),
         }
+    }
+
+    /// The permissions of this entry, with those that they imply.
+    fn granted(&self) -> Vec<Permission> {
+        Permission::ALL
+            .into_iter()
+            .filter(|right| self.allow.iter().any(|own| own.includes(*right)))
+            .collect()
+    }
+
+    fn is_superuser(&self) -> bool {
+        !self.is_group && self.name == SUPERUSER
+    }
+
+    /// The entries of groups that give this user, or every member of this group, more than this entry does.
+    fn overriding<'a>(&self, permits: &'a [Permit]) -> Vec<&'a Permit> {
+        let applies =
+            |other: &Permit| other.is_group && (other.name == EVERYONE || self.groups.contains(&other.name));
+        let gives_more = |other: &Permit| !only(&other.granted(), &self.granted()).is_empty();
+        let is_relevant = |other: &&Permit| applies(other) && !other.is_same(self) && gives_more(other);
+        permits.iter().filter(|_| !self.is_superuser()).filter(is_relevant).collect()
+    }
+
+    /// What this user, or every member of this group, may do.
+    fn effective(&self, permits: &[Permit]) -> Vec<Permission> {
+        let sources = [vec![self], self.overriding(permits)].concat();
+        let is_given = |right: &Permission| sources.iter().any(|source| source.granted().contains(right));
+        Permission::ALL.into_iter().filter(|right| self.is_superuser() || is_given(right)).collect()
+    }
+
+    /// This entry without the permissions that `limit` lacks.
+    fn reduced_to(&self, limit: &Permit) -> Permit {
+        let mut allow = self.granted();
+        allow.retain(|right| limit.granted().contains(right));
+        Permit { allow, ..self.clone() }
     }
 
     pub fn kind(&self) -> &'static str {
@@ -68,7 +115,7 @@ impl Permit {
         (self.is_group, &self.name) == (other.is_group, &other.name)
     }
 
-    /// The entry as one line, which is logged and compared with what the user confirmed.
+    /// The entry as one line.
     pub fn mark(&self) -> String {
         let allow: Vec<&str> = self.allow.iter().map(|right| right.name()).collect();
         let allow = if allow.is_empty() { "nothing".to_string() } else { allow.join(" ") };
@@ -83,6 +130,53 @@ impl Permit {
             say!(l, "User {name}", "Usuario {name}")
         }
     }
+}
+
+impl Draft {
+    /// From the fields of the form.
+    pub fn read(form: &Form) -> Draft {
+        let reduced = form.starting(REDUCE).map(|(name, _)| name.to_string());
+        Draft {
+            permit: Permit::read(form),
+            reduced: reduced.collect(),
+            is_fixed: form.has("fixed"),
+            ..Draft::default()
+        }
+    }
+
+    /// The new entries of the groups that are reduced.
+    fn reductions(&self, permits: &[Permit]) -> Vec<Permit> {
+        let chosen =
+            self.permit.overriding(permits).into_iter().filter(|group| self.reduced.contains(&group.name));
+        chosen.map(|group| group.reduced_to(&self.permit)).collect()
+    }
+
+    /// The list after this change. An entry without permissions is omitted.
+    pub fn applied_to(&self, permits: &[Permit]) -> Vec<Permit> {
+        let changed = [vec![self.permit.clone()], self.reductions(permits)].concat();
+        let kept = permits.iter().filter(|permit| !changed.iter().any(|new| new.is_same(permit)));
+        kept.chain(changed.iter().filter(|new| !new.allow.is_empty())).cloned().collect()
+    }
+
+    /// The change as one line, which is logged, shown afterwards, and compared with what the user confirmed.
+    pub fn mark(&self, permits: &[Permit]) -> String {
+        let mut parts = vec![self.permit.mark()];
+        parts.extend(self.reductions(permits).iter().map(Permit::mark));
+
+        let effective = self.permit.effective(&self.applied_to(permits));
+        if effective != self.permit.granted() {
+            parts[0] += &format!(" (in effect: {})", names(&effective));
+        }
+        parts.join("; ")
+    }
+}
+
+fn only(some: &[Permission], others: &[Permission]) -> Vec<Permission> {
+    some.iter().filter(|right| !others.contains(right)).copied().collect()
+}
+
+fn names(rights: &[Permission]) -> String {
+    Vec::from_iter(rights.iter().map(|right| right.name())).join(", ")
 }
 
 fn meanings(l: Language, rights: &[Permission]) -> String {
@@ -102,8 +196,8 @@ pub(crate) fn list(viewer: &Viewer) -> Markup {
         (tabs(viewer, &View::Permissions))
         p.soft {
             (l.say(
-                "These permissions apply to the web UI and to remote pcs commands, on all nodes. The user hacluster always has full permission.",
-                "Estos permisos se aplican a la interfaz web y a las órdenes remotas de pcs, en todos los nodos. El usuario hacluster siempre tiene el permiso full.",
+                "These permissions apply to the web UI and to remote pcs commands, on all nodes. Users also have the permissions of their groups, and everyone who can log in is in haclient. The user hacluster always has full permission.",
+                "Estos permisos se aplican a la interfaz web y a las órdenes remotas de pcs, en todos los nodos. Los usuarios tienen además los permisos de sus grupos, y todo el que puede iniciar sesión pertenece a haclient. El usuario hacluster siempre tiene el permiso full.",
             ))
         }
         section.panel {
@@ -111,7 +205,7 @@ pub(crate) fn list(viewer: &Viewer) -> Markup {
                 ul.rows {
                     @for permit in &*viewer.permits {
                         li {
-                            span { strong { (permit.title(l)) } ": " (permit.allow.iter().map(|right| right.name()).collect::<Vec<_>>().join(", ")) " " small { (meanings(l, &permit.allow)) } }
+                            (row(l, permit, &viewer.permits))
                             a.a href=(to(permit)) aria-label={ (l.say("Edit", "Editar")) " " (permit.title(l)) } { (l.say("Edit", "Editar")) }
                         }
                     }
@@ -120,6 +214,78 @@ pub(crate) fn list(viewer: &Viewer) -> Markup {
             } @else {
                 p { (l.say("Viewing permissions requires the grant permission.", "Para ver los permisos se necesita el permiso grant.")) }
             }
+        }
+    }
+}
+
+/// The permissions that are in effect, and the groups from which they come.
+fn row(l: Language, permit: &Permit, permits: &[Permit]) -> Markup {
+    let effective = permit.effective(permits);
+    html! {
+        span {
+            strong { (permit.title(l)) } ": " (names(&effective)) " " small { (meanings(l, &effective)) }
+            @for group in permit.overriding(permits) {
+                @let (extra, name) = (names(&only(&group.granted(), &permit.granted())), &group.name);
+                br; small { (say!(l, "From the group {name}: {extra}", "Del grupo {name}: {extra}")) }
+            }
+        }
+    }
+}
+
+/// Offers to reduce each entry that overrides the one in the form.
+fn reduction_offers(draft: &Draft, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let label = |group: &Permit| {
+        let (extra, name) = (names(&only(&group.granted(), &draft.permit.granted())), &group.name);
+        say!(
+            l,
+            "Also withdraw {extra} from the group {name}. This affects all its members.",
+            "Retirar también {extra} al grupo {name}. Esto afecta a todos sus miembros."
+        )
+    };
+    html! {
+        @for group in draft.permit.overriding(&viewer.permits) {
+            label.check {
+                input type="checkbox" name={ (REDUCE) (group.name) } value="1" checked[draft.reduced.contains(&group.name)];
+                span { (label(group)) }
+            }
+        }
+    }
+}
+
+/// How the effective permissions of a user or group change.
+fn effects(l: Language, new: &Permit, before: &[Permit], after: &[Permit]) -> Markup {
+    let stored = before.iter().find(|permit| permit.is_same(new));
+    let old = Permit { allow: stored.map(|permit| permit.allow.clone()).unwrap_or_default(), ..new.clone() };
+    let (had, has) = (old.effective(before), new.effective(after));
+    let (more, less) = (meanings(l, &only(&has, &had)), meanings(l, &only(&had, &has)));
+    let (title, name) = (new.title(l), &new.name);
+    html! {
+        @if !more.is_empty() { li { (say!(l, "{title} will be allowed to {more}.", "{title} podrá {more}.")) } }
+        @if !less.is_empty() && new.is_group {
+            li { (say!(
+                l,
+                "Members of {name} will no longer be allowed to {less}, unless another entry allows it.",
+                "Los miembros de {name} ya no podrán {less}, salvo que otra entrada lo permita."
+            )) }
+        } @else if !less.is_empty() {
+            li { (say!(l, "{title} will no longer be allowed to {less}.", "{title} ya no podrá {less}.")) }
+        }
+        @for group in new.overriding(after) {
+            @let (kept, group) = (meanings(l, &only(&group.granted(), &new.granted())), &group.name);
+            li.bad { (say!(
+                l,
+                "{title} will still be allowed to {kept}, through the group {group}.",
+                "{title} aún podrá {kept}, a través del grupo {group}."
+            )) }
+        }
+        @if new.is_superuser() {
+            li.bad { (l.say("hacluster always has full permission.", "hacluster siempre tiene el permiso full.")) }
+        }
+        @if new.allow.is_empty() && stored.is_some() {
+            li { (say!(l, "The entry of {name} will be removed.", "Se eliminará la entrada de {name}.")) }
+        } @else if had == has {
+            li { (l.say("The effective permissions do not change.", "Los permisos efectivos no cambian.")) }
         }
     }
 }
@@ -169,13 +335,7 @@ pub(crate) fn render(draft: &Draft, viewer: &Viewer) -> Markup {
 
 fn outcome(draft: &Draft, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let (new, title) = (&draft.permit.allow, draft.permit.title(l));
-    let old = viewer.permits.iter().find(|permit| permit.is_same(&draft.permit));
-    let old = old.map(|permit| permit.allow.as_slice()).unwrap_or_default();
-    let only = |some: &[Permission], others: &[Permission]| -> Vec<Permission> {
-        some.iter().filter(|right| !others.contains(right)).copied().collect()
-    };
-    let (more, less) = (only(new, old), only(old, new));
+    let (before, after) = (&*viewer.permits, draft.applied_to(&viewer.permits));
     html! {
         @match &draft.stage {
             DraftStage::Asking => {}
@@ -193,18 +353,11 @@ fn outcome(draft: &Draft, viewer: &Viewer) -> Markup {
                 ))
             },
             DraftStage::Ready { lost } => {
-                input type="hidden" name="looked" value=(draft.permit.mark());
+                input type="hidden" name="looked" value=(draft.mark(before));
+                (reduction_offers(draft, viewer))
                 ul.effects {
-                    @if !more.is_empty() {
-                        @let what = meanings(l, &more);
-                        li { (say!(l, "{title} will be allowed to {what}.", "{title} podrá {what}.")) }
-                    }
-                    @if !less.is_empty() {
-                        @let what = meanings(l, &less);
-                        li { (say!(l, "{title} will no longer be allowed to {what}.", "{title} ya no podrá {what}.")) }
-                    }
-                    @if new.is_empty() { li { (l.say("The entry will be removed.", "Se eliminará la entrada.")) } }
-                    @else if more.is_empty() && less.is_empty() { li { (l.say("Nothing changes.", "No hay cambios.")) } }
+                    (effects(l, &draft.permit, before, &after))
+                    @for group in draft.reductions(before) { (effects(l, &group, before, &after)) }
                     @if !lost.is_empty() {
                         @let what = meanings(l, lost);
                         li.bad { strong { (say!(l, "You will no longer be allowed to {what}.", "Usted ya no podrá {what}.")) } }
@@ -218,5 +371,53 @@ fn outcome(draft: &Draft, viewer: &Viewer) -> Markup {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DEFAULT: &str = "type=group&name=haclient&read=1&write=1&grant=1";
+
+    /// The preview of a form, for a user in the group `ops`.
+    fn preview(form: &str, entries: &[&str]) -> String {
+        let before = Vec::from_iter(entries.iter().map(|entry| Permit::read(&Form::parse(entry))));
+        let mut draft = Draft::read(&Form::parse(form));
+        draft.permit.groups = vec!["ops".into()];
+        effects(Language::English, &draft.permit, &before, &draft.applied_to(&before)).into_string()
+    }
+
+    #[test]
+    fn no_restriction_is_claimed_that_does_not_hold() {
+        for (form, entries) in [
+            ("type=user&name=ana", [DEFAULT, "type=user&name=ana&read=1"]),
+            ("type=user&name=ana", ["type=group&name=ops&write=1", "type=user&name=ana&read=1"]),
+            ("type=group&name=dev", [DEFAULT, "type=group&name=dev&write=1"]),
+            (
+                "type=user&name=ana&write=1",
+                ["type=group&name=dev&read=1", "type=user&name=ana&read=1&write=1"],
+            ),
+            ("type=user&name=hacluster", [DEFAULT, "type=user&name=hacluster&full=1"]),
+        ] {
+            let text = preview(form, &entries);
+            assert!(text.contains("<li") && !text.contains("no longer"), "{form}: {text}");
+        }
+    }
+
+    #[test]
+    fn a_restriction_holds_once_every_overriding_group_is_reduced() {
+        let entries = [DEFAULT, "type=group&name=ops&write=1", "type=group&name=dev&full=1"];
+        let form = "type=user&name=ana&read=1&reduce:haclient=1";
+
+        let partial = preview(form, &entries);
+        assert!(partial.contains("no longer be allowed to change permissions and ACLs."), "{partial}");
+        assert!(
+            partial.contains("still be allowed to modify the cluster, through the group ops"),
+            "{partial}"
+        );
+
+        let whole = preview(&format!("{form}&reduce:ops=1"), &entries);
+        assert!(whole.contains("no longer be allowed to modify") && !whole.contains("still"), "{whole}");
     }
 }

@@ -51,6 +51,7 @@ fn viewer(rights: Rights) -> Viewer {
             is_group: true,
             name: EVIL.replace("&lt;", "<").replace("&gt;", ">"),
             allow: vec![Permission::Read, Permission::Write],
+            groups: Vec::new(),
         }]),
         watchdogs: Arc::new([Watchdog {
             name: EVIL.replace("&lt;", "<").replace("&gt;", ">"),

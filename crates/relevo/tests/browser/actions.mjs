@@ -127,23 +127,29 @@ await inspect(page, "not-running", true);
 await does(resource("WEB"), "delete", {});
 
 // A change of permissions has a preview.
-async function permit(control, name, rights, expected) {
+async function permit(control, name, rights, expected, reducesGroup = false) {
   await open("/manage/permissions");
   await page.getByRole("link", { name: control }).click();
   const panel = page.locator("section#panel");
   if (name) await panel.locator("[name=name]").fill(name);
   for (const right of ["read", "write", "grant", "full"]) await panel.locator(`[name=${right}]`).setChecked(rights.includes(right));
   await panel.locator("button[value=look]").click();
+  if (reducesGroup) {
+    await panel.getByLabel("Also withdraw write, grant from the group haclient").check();
+    await panel.locator("button[value=look]").click();
+  }
   await panel.getByText(expected).waitFor();
   await inspect(page, `permit-${name || control}`.replaceAll(" ", "-"));
   await panel.locator("button[value=go]").click();
   await page.locator("#told .notice.ok").waitFor();
 }
-await permit("Add user or group", "ana", ["read", "grant"], "User ana will be allowed to view the cluster and change permissions and ACLs.");
-await permit("Edit User ana", "", ["read"], "User ana will no longer be allowed to change permissions and ACLs.");
-await sees("/manage/permissions", "User ana: read");
+await permit("Add user or group", "ana", ["read", "grant"], "User ana will still be allowed to modify the cluster, through the group haclient.");
+await sees("/manage/permissions", "User ana: read, write, grant");
+await permit("Edit User ana", "", ["read"], "User ana will no longer be allowed to modify the cluster and change permissions and ACLs.", true);
+await sees("/manage/permissions", /Group haclient: read view the cluster$/);
 await permit("Add user or group", "eva", ["write"], "User eva will be allowed to modify the cluster.");
-await permit("Edit User eva", "", [], "The entry will be removed.");
+await permit("Edit User eva", "", [], "The entry of eva will be removed.");
+await permit("Edit Group haclient", "", ["read", "write", "grant"], "Group haclient will be allowed to modify the cluster");
 
 // A simulation has no button that applies it.
 await open(`${node(one)}&do=down&node=${one}`);

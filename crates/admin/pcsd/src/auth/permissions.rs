@@ -204,6 +204,7 @@ pub fn permits(directory: &Path) -> Vec<Permit> {
         is_group: entry.is_group,
         allow: Permission::ALL.into_iter().filter(|right| entry.allow.contains(right)).collect(),
         name: entry.name,
+        groups: Vec::new(),
     };
     entries(directory).unwrap_or_default().into_iter().map(permit).collect()
 }

@@ -49,7 +49,7 @@ impl User {
 }
 
 /// A directory service may be slow, and must not block other connections.
-async fn groups_of(user: &str) -> Vec<String> {
+pub async fn groups_of(user: &str) -> Vec<String> {
     let user = user.to_owned();
     tokio::task::spawn_blocking(move || sys::accounts::groups_of(&user)).await.unwrap_or_default()
 }

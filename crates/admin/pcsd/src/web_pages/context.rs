@@ -64,7 +64,14 @@ pub async fn viewer_of(
     shown: &Observed,
     view: &View,
 ) -> Viewer {
-    let viewer = viewer(shared, user, headers, shown);
+    let mut viewer = viewer(shared, user, headers, shown);
+    if *view == View::Permissions {
+        let mut permits = viewer.permits.to_vec();
+        for permit in &mut permits {
+            super::permits::look_up_groups(permit).await;
+        }
+        viewer.permits = permits.into();
+    }
     Viewer { details: details::load(shared, user, shown, &viewer, view).await, ..viewer }
 }
 

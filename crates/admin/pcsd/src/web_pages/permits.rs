@@ -9,11 +9,11 @@ use web::{Draft, Flash, Form, Permit, Sheet, View, Viewer};
 
 use crate::auth::permissions;
 use crate::auth::permissions::Refusal;
-use crate::auth::user::User;
+use crate::auth::user::{self, User};
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted};
 use crate::state::{App, AppState};
-use crate::web_pages::context::{set_flash, shown, viewer};
+use crate::web_pages::context::{set_flash, shown, viewer_of};
 
 /// A digest of the permissions, used to detect concurrent changes.
 fn mark(viewer: &Viewer) -> String {
@@ -32,21 +32,27 @@ pub fn open(query: &Form, viewer: &Viewer) -> Option<Draft> {
         is_fixed: known.is_some(),
         permit: known.unwrap_or(wanted),
         seen: mark(viewer),
-        stage: DraftStage::Asking,
+        ..Draft::default()
     })
 }
 
-/// The complete list with this entry replaced, in the format of `set_permissions`. An entry without permissions is omitted.
-fn updated_list(viewer: &Viewer, permit: &Permit) -> String {
-    let others = viewer.permits.iter().filter(|other| !other.is_same(permit));
-    let all = others.chain(Some(permit).filter(|permit| !permit.allow.is_empty()));
+/// Completes the entry of a user, whose groups may have entries too.
+pub async fn look_up_groups(permit: &mut Permit) {
+    if !permit.is_group {
+        permit.groups = user::groups_of(&permit.name).await;
+    }
+}
+
+/// The complete list after a change, in the format of `set_permissions`.
+fn updated_list(viewer: &Viewer, draft: &Draft) -> String {
+    let all = draft.applied_to(&viewer.permits);
     let entry = |permit: &Permit| {
         let allow: Map<String, Value> =
             permit.allow.iter().map(|right| (right.name().to_string(), json!("1"))).collect();
         json!({"type": permit.kind(), "name": permit.name, "allow": allow})
     };
     let entries: Map<String, Value> =
-        all.enumerate().map(|(number, permit)| (number.to_string(), entry(permit))).collect();
+        all.iter().enumerate().map(|(number, permit)| (number.to_string(), entry(permit))).collect();
     json!({ "permissions": entries }).to_string()
 }
 
@@ -56,15 +62,17 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
         Err(refusal) => return refusal,
     };
     let shown = shown(&shared, &user).await;
-    let viewer = viewer(&shared, &user, &headers, &shown);
-    let permit = Permit::read(&form);
-    let stage = if form.text("seen") != mark(&viewer) {
+    let viewer = viewer_of(&shared, &user, &headers, &shown, &View::Permissions).await;
+    let mut draft = Draft { seen: mark(&viewer), ..Draft::read(&form) };
+    look_up_groups(&mut draft.permit).await;
+
+    let text = draft.mark(&viewer.permits);
+    draft.stage = if form.text("seen") != draft.seen {
         DraftStage::Overtaken
-    } else if form.text("step") == "go" && form.text("looked") == permit.mark() {
-        let done = permissions::set(&shared.directory, &user, &updated_list(&viewer, &permit)).await;
+    } else if form.text("step") == "go" && form.text("looked") == text {
+        let done = permissions::set(&shared.directory, &user, &updated_list(&viewer, &draft)).await;
         let result =
             done.as_ref().map_or_else(Refusal::to_string, |saved| format!("done {saved}").trim_end().into());
-        let text = permit.mark();
         shared.log.info(&format!("'{}' from {}: permissions of {text}: {result}", user.name, peer.address));
         match done {
             Ok(saved) => {
@@ -77,9 +85,8 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
             Err(refusal) => refused(&refusal),
         }
     } else {
-        refresh(&shared, &user, &viewer, &permit)
+        refresh(&shared, &user, &viewer, &draft)
     };
-    let draft = Draft { is_fixed: form.has("fixed"), seen: mark(&viewer), permit, stage };
     let sheet = Some(Sheet::Permit(&draft));
     Html(web::document(&shown.scene, &View::Permissions, &viewer, sheet, None)).into_response()
 }
@@ -89,8 +96,8 @@ pub fn on_one_line(warnings: &impl ToString) -> String {
     warnings.to_string().lines().collect::<Vec<_>>().join(". ")
 }
 
-fn refresh(shared: &AppState, user: &User, viewer: &Viewer, permit: &Permit) -> DraftStage {
-    match permissions::losses(&shared.directory, user, &updated_list(viewer, permit)) {
+fn refresh(shared: &AppState, user: &User, viewer: &Viewer, draft: &Draft) -> DraftStage {
+    match permissions::losses(&shared.directory, user, &updated_list(viewer, draft)) {
         Ok(lost) => DraftStage::Ready { lost: lost.into_iter().filter_map(Permission::from_name).collect() },
         Err(refusal) => refused(&refusal),
     }
