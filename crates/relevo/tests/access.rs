@@ -294,6 +294,18 @@ fn sessions_of_browsers() {
     assert!(text.matches("event: beat").count() >= 3 && text.contains("\"running\":true"), "{text}");
     assert_eq!(c.ask("manage/state.json", "-b /run/jar").0, "401");
 
+    for change in ["usermod --lock alice", "echo alice:a2 | chpasswd", "usermod --expiredate 1 alice"] {
+        c.ok("nodo1", "echo alice:a1 | chpasswd");
+        assert_eq!(log_in("-H 'Sec-Fetch-Site: same-origin'"), "303");
+        c.ok("nodo1", "echo bob:b2 | chpasswd");
+        assert_eq!(c.ask("manage/state.json", "-b /run/jar").0, "200");
+        c.ok("nodo1", change);
+        assert_eq!(c.ask("manage/state.json", "-b /run/jar").0, "401", "{change}");
+    }
+
+    c.ok("nodo1", "usermod --expiredate '' alice && passwd --delete alice");
+    assert_eq!(c.token("alice", ""), "", "an account without a password");
+
     // Every response has the browser security headers, including errors and redirects.
     for path in ["", "login", "manage/state.json", "remote/nothing", "nothing", "assets/icon.svg"] {
         let headers = c.ask(path, "-D - -o /dev/null").1.to_lowercase();

@@ -1,6 +1,8 @@
 //! User and group lookup through the system's name services: `/etc/passwd`, LDAP, SSSD and so on.
 
 use std::ffi::CString;
+use std::io;
+use std::path::PathBuf;
 
 use nix::unistd::{Gid, Group, Uid, User, getgrouplist};
 
@@ -12,6 +14,33 @@ pub fn user_id(name: &str) -> Option<u32> {
 /// The name of a user.
 pub fn user_name(id: u32) -> Option<String> {
     User::from_uid(Uid::from_raw(id)).ok().flatten().map(|user| user.name)
+}
+
+/// The home directory of a user.
+pub fn home(name: &str) -> Option<PathBuf> {
+    User::from_name(name).ok().flatten().map(|user| user.dir)
+}
+
+/// What `/etc/shadow` says about an account's password. It has no `Debug`, because it holds the hash.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Shadow {
+    /// It starts with `!` if the password is locked.
+    pub hash: String,
+    /// The day on which the account expires; empty if it does not.
+    pub expiry: String,
+}
+
+/// `None` for an account that is not in `/etc/shadow`, such as one of a directory service.
+///
+/// # Errors
+/// When the file cannot be read, as by any user but root.
+pub fn shadow(name: &str) -> io::Result<Option<Shadow>> {
+    let bytes = std::fs::read("/etc/shadow")?;
+    let text = String::from_utf8_lossy(&bytes);
+    let Some(line) = text.lines().find(|line| line.split(':').next() == Some(name)) else { return Ok(None) };
+
+    let field = |index| line.split(':').nth(index).unwrap_or_default().to_string();
+    Ok(Some(Shadow { hash: field(1), expiry: field(7) }))
 }
 
 /// The GID of a group.

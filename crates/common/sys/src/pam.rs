@@ -5,6 +5,7 @@ use std::ffi::{CString, c_char, c_int, c_void};
 
 const PAM_SUCCESS: c_int = 0;
 const PAM_BUF_ERR: c_int = 5;
+const PAM_DISALLOW_NULL_AUTHTOK: c_int = 1;
 const PAM_PROMPT_ECHO_OFF: c_int = 1;
 
 #[repr(C)]
@@ -77,7 +78,7 @@ extern "C" fn answer(
     PAM_SUCCESS
 }
 
-/// Whether the password is the user's and the account may be used now.
+/// Whether the password is the user's and the account may be used now. An account without a password is refused.
 ///
 /// # Errors
 /// Any PAM result other than success.
@@ -90,10 +91,10 @@ pub fn check_password(service: &str, user: &str, password: &str) -> Result<(), P
     let status = unsafe {
         let mut status = pam_start(service.as_ptr(), user.as_ptr(), &conversation, &mut handle);
         if status == PAM_SUCCESS {
-            status = pam_authenticate(handle, 0);
+            status = pam_authenticate(handle, PAM_DISALLOW_NULL_AUTHTOK);
         }
         if status == PAM_SUCCESS {
-            status = pam_acct_mgmt(handle, 0);
+            status = pam_acct_mgmt(handle, PAM_DISALLOW_NULL_AUTHTOK);
         }
         if !handle.is_null() {
             pam_end(handle, status);

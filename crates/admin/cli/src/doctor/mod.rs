@@ -396,13 +396,10 @@ fn user() -> Check {
 }
 
 fn password() -> Check {
-    let shadow = std::fs::read_to_string("/etc/shadow");
-    let Ok(shadow) = shadow else {
+    let Ok(shadow) = sys::accounts::shadow(USER) else {
         return failed("cannot check whether hacluster has a password", "sudo relevo doctor");
     };
-    let lines = shadow.lines().filter_map(|line| line.split_once(':'));
-    let password = lines.filter(|(name, _)| *name == USER).find_map(|(_, rest)| rest.split(':').next());
-    let is_set = password.is_some_and(|hash| hash.starts_with('$'));
+    let is_set = shadow.is_some_and(|shadow| shadow.hash.starts_with('$'));
     // A setup over SSH issues tokens without a password.
     let has_tokens = !corosync_conf::is_absent(CONFIGURATION)
         && admin::Paths::default().pcsd_file("pcs_users.conf").exists();

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use sys::accounts::{self, Shadow};
 use web::Flash;
 
 /// The maximum number of sessions per user. The least recently used one is closed first.
@@ -12,9 +13,16 @@ const MAX_SESSIONS: usize = 1_000;
 
 struct Session {
     user: String,
+    /// The password at the login; `None` if it is not kept on this host.
+    password: Option<Shadow>,
     used: Instant,
     /// The result of the last action, until a page has shown it.
     flash: Option<Flash>,
+}
+
+/// If the file becomes unreadable, the sessions of its accounts end.
+fn password_of(user: &str) -> Option<Shadow> {
+    accounts::shadow(user).ok().flatten()
 }
 
 /// The open sessions. They do not survive a restart.
@@ -45,17 +53,28 @@ impl Sessions {
             }
             table.insert(
                 secret.clone(),
-                Session { user: user.to_string(), used: Instant::now(), flash: None },
+                Session {
+                    user: user.to_string(),
+                    password: password_of(user),
+                    used: Instant::now(),
+                    flash: None,
+                },
             );
         }
         Ok(secret)
     }
 
-    /// The user of a session.
+    /// The user of a session. The session ends here if that user's password has been changed or locked.
     pub fn user(&self, secret: &str) -> Option<String> {
         let mut table = self.table.lock().ok()?;
         table.retain(|_, session| session.used.elapsed() < self.lifetime);
-        table.get(secret).map(|session| session.user.clone())
+
+        let session = table.get(secret)?;
+        if session.password == password_of(&session.user) {
+            return Some(session.user.clone());
+        }
+        table.remove(secret);
+        None
     }
 
     /// Restarts the lifetime of a session.
