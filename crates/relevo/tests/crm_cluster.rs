@@ -1,7 +1,7 @@
 //! `crm cluster`, `crm corosync` and `crm sbd` over a real SSH server, on hosts that do not run pcsd.
 
 use crate::common::Cluster;
-use crate::common::ssh::{ROOT_PASSWORD, WITH_PASSWORD, machines_with_ssh};
+use crate::common::ssh::{ROOT_PASSWORD, WITH_PASSWORD, limit_connections, machines_with_ssh};
 use crate::common::terminal::{IN_SESSION, Session};
 
 const SBD: &str = include_str!("mocks/sbd.sh");
@@ -232,6 +232,26 @@ fn a_cluster_is_set_up_in_stages_with_an_ssh_agent() {
     assert!(!c.ok("nodo1", "crm status").contains("edge"));
     c.ok("nodo1", "crm cluster stop");
     shows(&c, "nodo1", "crm configure show", &["is not running", "stonith-enabled=false"]);
+}
+
+#[test]
+fn a_node_joins_within_a_limit_on_ssh_connections_and_loses_its_key_when_it_leaves() {
+    if !test_support::has_tools(&["iptables"]) {
+        return;
+    }
+    let Some(c) = machines_with_ssh("crm-keys", 2) else { return };
+    c.ok("nodo2", "ssh-keygen -q -t ed25519 -N '' -C personal -f /root/.ssh/id_ed25519");
+    c.ok("nodo1", "crm cluster init -y");
+    for node in ["nodo1", "nodo2"] {
+        limit_connections(&c, node);
+    }
+    c.ok("nodo2", &format!("{WITH_PASSWORD} crm cluster join -y -c nodo1"));
+    c.ok("nodo1", "crm cluster remove -y nodo2");
+
+    for (node, peer) in [("nodo1", "nodo2"), ("nodo2", "nodo1")] {
+        let (_, text) = c.run(node, &format!("ssh -oBatchMode=yes -oStrictHostKeyChecking=no {peer} true"));
+        assert!(text.contains("Permission denied"), "{node}: {text}");
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Alerts, init scripts with unusual exit statuses, and nodes that join later. Each test has its own lab, and is skipped if
 //! namespaces cannot be created.
 
-use crate::common::cluster;
+use crate::common::{PASSWORD, cluster};
 
 /// Like upstream's sample alert agents: writes one line per event to the recipient.
 const TELLER: &str = "#!/bin/sh\necho \"$CRM_alert_kind|$CRM_alert_node|$CRM_alert_rsc|$CRM_alert_task|$CRM_alert_desc|\
@@ -159,6 +159,9 @@ fn a_node_that_is_removed_and_added_while_the_cluster_runs() {
     let two = c.ok("nodo2", "corosync-quorumtool -s; cibadmin -Q -o nodes");
     assert!(two.contains("Expected votes:   2") && !two.contains("nodo3"), "{two}");
     assert!(c.run("nodo3", "ls /etc/corosync/corosync.conf").0 != 0);
+    c.refused("pcs cluster node add nodo3.example.com", "pcs host auth nodo3.example.com");
+    c.ok("nodo3", &format!("echo hacluster:{PASSWORD} | chpasswd"));
+    c.ok("nodo1", &format!("pcs host auth nodo3.example.com -u hacluster -p {PASSWORD}"));
     // The other nodes learn of the node before it joins.
     c.ok("nodo1", "pcs cluster node add nodo3.example.com");
     c.until("it is expected", |c| {

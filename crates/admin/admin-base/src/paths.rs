@@ -31,6 +31,11 @@ impl Paths {
         !corosync_conf::is_absent(&self.corosync_conf)
     }
 
+    /// Whether requests to this host use SSH instead of its pcsd.
+    pub fn is_over_ssh(&self, host: &str) -> bool {
+        self.ssh.as_ref().is_some_and(|ssh| !ssh.through_pcsd.contains_key(host))
+    }
+
     /// A file in pcsd's directory.
     pub fn pcsd_file(&self, name: &str) -> PathBuf {
         self.known_hosts.with_file_name(name)

@@ -91,7 +91,7 @@ fn not_editable(path: &Path, error: &std::io::Error) -> Error {
     })
 }
 
-fn read_tokens(paths: &Paths) -> Result<Vec<Value>, Error> {
+pub(crate) fn read_tokens(paths: &Paths) -> Result<Vec<Value>, Error> {
     let path = paths.pcsd_file(TOKENS);
     match std::fs::read_to_string(&path) {
         Ok(text) if text.trim().is_empty() => Ok(Vec::new()),

@@ -16,6 +16,7 @@ mod notify;
 mod operation;
 mod protect;
 mod replay;
+mod revoke;
 mod vip;
 mod vip_members;
 mod vip_nodes;
@@ -55,7 +56,10 @@ pub const COMMANDS: &[(&str, &[Command])] = &[
             replay::COMMAND,
         ],
     ),
-    ("Automate", &[maintenance::ROLLING, declared::EXPORT, declared::APPLY, metrics_token::COMMAND]),
+    (
+        "Automate",
+        &[maintenance::ROLLING, declared::EXPORT, declared::APPLY, metrics_token::COMMAND, revoke::COMMAND],
+    ),
 ];
 
 /// The exit status of a command, or what is wrong with its command line.

@@ -56,11 +56,19 @@ impl Host {
         json!({"dest_list": [{"addr": self.address, "port": self.port}], "token": self.token})
     }
 
-    /// Identifies its token without disclosing it.
     fn right(&self) -> String {
-        let digest: String = Sha256::digest(&self.token).iter().map(|byte| format!("{byte:02x}")).collect();
-        format!("token {digest} for host {}", self.name)
+        format!("token {} for host {}", digest(&self.token), self.name)
     }
+}
+
+/// Identifies a token without disclosing it.
+pub fn digest(token: &str) -> String {
+    Sha256::digest(token).iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The [`digest`] of the token in one of the file's [`Rights`].
+pub fn digest_in(right: &str) -> Option<&str> {
+    right.split(' ').nth(1)
 }
 
 /// The file.

@@ -2,6 +2,7 @@
 
 pub mod keys;
 pub mod known_hosts;
+pub mod renewal;
 pub mod settings;
 pub mod shared;
 

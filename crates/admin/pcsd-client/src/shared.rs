@@ -107,9 +107,7 @@ impl<F: SharedFile> Replica<F> {
     pub fn adopt(&self, directory: &Path, own: Option<&Replica<F>>) -> Result<(), Error> {
         let before = own.map(|own| own.content.rights()).unwrap_or_default();
         let lost = &before - &self.content.rights();
-        if !lost.is_empty() {
-            Withdrawals::update::<F>(directory, |record| record.add_adopted(lost))?;
-        }
+        Withdrawals::update::<F>(directory, |record| record.add_adopted(lost))?;
         self.store(directory)
     }
 
@@ -228,7 +226,11 @@ impl Withdrawals {
     }
 
     /// Records the withdrawals of another node's change.
-    fn add_adopted(&mut self, lost: Rights) {
+    pub fn add_adopted(&mut self, lost: Rights) {
+        if lost.is_empty() {
+            return;
+        }
+
         self.inherited.retain(|right| !lost.contains(right));
         self.rights.extend(lost);
         self.stored_on.clear();

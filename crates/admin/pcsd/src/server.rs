@@ -77,7 +77,7 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
     let socket = settings.places.socket.as_path();
     let local = connections::listen_locally(socket)
         .map_err(|error| ServeError::Local { place: socket.display().to_string(), error })?;
-    let tokens = Tokens::new(&directory);
+    let tokens = Tokens::new(&directory).with_log(log.clone());
     let (state, _) = watch::channel(Latest::nothing());
     let watcher = live_state::watch(state.clone())?;
     let sessions = Sessions::new(settings.session_lifetime);

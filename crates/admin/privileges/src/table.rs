@@ -174,8 +174,8 @@ pub static TABLE: &[Rule] = &[
     Rule {
         commands: "pcsd deauth, pcsd deauth ..., pcsd sync-certificates, pcsd sync-certificates ...",
         remote: "get_cluster_known_hosts get_configs known_hosts_change qdevice_net_client_destroy
-            qdevice_net_client_import_certificate qdevice_net_client_init_certificate_storage set_certs set_configs
-            set_sync_options",
+            qdevice_net_client_import_certificate qdevice_net_client_init_certificate_storage relevo_renew_token
+            set_certs set_configs set_sync_options",
         files: "corosync_authkey pcs_settings_conf",
         api: "pcs_cfgsync.get_configs qdevice.client_net_destroy qdevice.client_net_import_certificate
             qdevice.client_net_setup",

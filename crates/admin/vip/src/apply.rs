@@ -198,6 +198,8 @@ fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
     match step {
         Step::SetUpCluster { plan, starts_at_boot } => {
             let startup = Startup { enable: *starts_at_boot, start: true, wait: SETTLE };
+            let nodes = Vec::from_iter(plan.nodes.iter().map(|node| node.name.clone()));
+            admin::host::end_earlier_access(env, &nodes, &[])?;
             cluster::setup(env, &Setup { plan: (**plan).clone(), startup, ..Setup::default() })?;
             new_cluster::verify(env)
         }

@@ -38,7 +38,7 @@ reports! {
             "pcsd is not running on {node}, but pcs and 'relevo doctor' need it. Run there:{}",
             firewall::shown(&["systemctl enable --now pcsd".into()])
         ),
-        NotAuthenticated = Other("The nodes could not exchange their tokens for pcs. Run 'pcs cluster auth'"),
+        NotAuthenticated = Other("The nodes could not exchange their tokens for pcs. Repeat the command, or run 'pcs cluster auth'"),
         LinkDown { link: u8, node: String } = Other(
             "Corosync's link {link} to {node} does not work, so the cluster depends on the other one. Allow UDP port {} between the nodes",
             FIRST_PORT + usize::from(*link)

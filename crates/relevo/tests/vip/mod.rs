@@ -1,5 +1,6 @@
 //! `relevo vip`: setting up, each kind of check, each fault, and bad input.
 
+mod access;
 mod beside_keepalived;
 mod brief_outages;
 mod hooks;

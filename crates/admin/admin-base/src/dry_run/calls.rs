@@ -54,6 +54,10 @@ const PLAIN: &[(&str, &str)] = &[
         "The qnetd CA certificate replaces all existing qdevice certificates.",
     ),
     ("remote/qdevice_net_sign_node_certificate", "The cluster's qdevice certificate is signed."),
+    (
+        "remote/relevo_renew_token",
+        "pcsd replaces the token that the nodes share, and withdraws the SSH keys of former peers.",
+    ),
     ("remote/remove_stonith_watchdog_timeout", "The property stonith-watchdog-timeout is removed."),
     ("remote/sbd_disable", "sbd is disabled."),
     ("remote/sbd_enable", "sbd is enabled."),

@@ -90,6 +90,26 @@ static RUNTIME: LazyLock<std::io::Result<Runtime>> = LazyLock::new(|| {
     tokio::runtime::Builder::new_current_thread().enable_all().on_thread_start(block_interruptions).build()
 });
 
+/// The tokens that this process has had replaced, in that order: a host with its old token, and the new one. A plan holds its
+/// hosts from the start, and a host that removes itself must not store the new tokens.
+static REPLACED: Mutex<Vec<(Host, String)>> = Mutex::new(Vec::new());
+
+/// Makes the later requests of this process use a host's new token.
+pub fn replace_token(host: &Host, token: &str) {
+    let old = with_current_token(host);
+    REPLACED.lock().unwrap_or_else(PoisonError::into_inner).push((old, token.into()));
+}
+
+pub(super) fn with_current_token(host: &Host) -> Host {
+    let mut host = host.clone();
+    for (old, new) in REPLACED.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+        if (&old.name, &old.token) == (&host.name, &host.token) {
+            host.token.clone_from(new);
+        }
+    }
+    host
+}
+
 /// Sends requests to several hosts in parallel, on the calling thread.
 #[derive(Debug)]
 pub struct Client {
@@ -158,8 +178,8 @@ impl Client {
 
 async fn perform(call: Call) -> (Host, Reply) {
     let Call { host, path, body, timeout } = call;
-    let cookies =
-        if host.token.is_empty() { String::new() } else { cookies(&host.token, &path, acting_user()) };
+    let token = with_current_token(&host).token;
+    let cookies = if token.is_empty() { String::new() } else { cookies(&token, &path, acting_user()) };
     let request = match body {
         Body::None => Request::get(path),
         Body::Form(fields) => Request::form(path, &fields),

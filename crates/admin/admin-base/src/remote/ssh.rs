@@ -14,6 +14,7 @@ use corosync_conf::Section;
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
 
+use super::client::with_current_token;
 pub use super::ssh_connection::close_connections;
 use super::ssh_connection::{Route, run};
 use super::sudo_login::{Administrator, SudoLogin};
@@ -21,8 +22,11 @@ use super::{Body, Call, Host, KnownHosts};
 
 /// The call that lists the clients of a quorum server.
 pub const QNETD_CLIENTS_CALL: &str = "relevo_qnetd_clients";
-/// The call that returns a new token of the host's pcsd. It exists only over SSH, where the caller is root.
+/// The call that returns a token of the host's pcsd: the one in the request if that is valid, or else a new one. It exists only
+/// over SSH, where the caller is root.
 pub const TOKEN_CALL: &str = "relevo_token";
+/// The comment of a key that `crm cluster` has authorized, before the name of its node. crmsh uses it too.
+pub const KEY_COMMENT: &str = "Cluster internal on ";
 /// The option that makes `pcsd` answer one request.
 pub const OPTION: &str = "call";
 /// Operations take a host with a token as authenticated. ssh authenticates by itself, so this one is never sent.
@@ -259,7 +263,9 @@ impl Ssh {
                 Host { address: address.clone(), token: TOKEN.into(), ..Host::unknown(name) },
             );
         }
-        known.hosts.extend(self.through_pcsd.clone());
+        known
+            .hosts
+            .extend(self.through_pcsd.iter().map(|(name, host)| (name.clone(), with_current_token(host))));
         known
     }
 

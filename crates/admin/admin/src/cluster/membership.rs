@@ -18,7 +18,9 @@ use crate::remote::{self, Body, File, Host, Remedy, Skip, Step};
 use crate::report::common::node_not_found;
 use crate::report::strings;
 use crate::report::{plural, quoted_list};
-use crate::{Env, Error, Report, Reports, booth, daemon_calls, host, program, qdevice, reports, sbd};
+use crate::{
+    Env, Error, Report, Reports, booth, daemon_calls, host, procedure, program, qdevice, reports, sbd,
+};
 
 reports! {
     pub enum MembershipReport {
@@ -45,8 +47,8 @@ reports! {
             "Unable to determine whether this action will cause a loss of the quorum ({})", reasons.join("; ")
         ),
         RemovedNodesOffline { node_list: Vec<String> } = NodesToRemoveUnreachable(
-            "The cluster configuration remains on the removed node(s) {}, which did not respond. Run 'pcs \
-             cluster destroy' there.",
+            "The cluster configuration remains on the removed node(s) {}, which did not respond and can run resources \
+             beside the cluster. Run 'pcs cluster destroy' there.",
             quoted_list(node_list)
         ),
         PacemakerRefused { node_list_to_remove: Vec<String>, reason: String } =
@@ -274,7 +276,7 @@ fn check_tie_breaker(conf: &Section, leaving: &[String]) -> Option<Report> {
     leaving.contains(&node).then(|| Report::new(MembershipReport::TieBreaker { node, node_id: id.into() }))
 }
 
-/// Removes nodes from the cluster and destroys the cluster on them.
+/// Removes nodes from the cluster, destroys the cluster on them, and ends their access.
 ///
 /// # Errors
 /// When a node is unknown, none would be left, quorum would be lost (forceable), or a step fails on a remaining node.
@@ -328,8 +330,19 @@ pub fn dismiss(env: &mut Env<'_>, origin: &Origin, names: &[String]) -> Result<(
     if must_be_stopped {
         conf::require_stopped(env, &staying)?;
     }
+    let reached = Vec::from_iter(leaving.iter().filter(|host| online.contains(host)).cloned());
     destroy_leaving(env, leaving, &online)?;
     conf::distribute(env, &conf, &staying)?;
+
+    // From here on the command cannot be repeated, so no later failure may skip this.
+    let remaining = conf.node_labels();
+    procedure::attempt(env, |env| {
+        for gap in host::end_access(env, &remaining, names)? {
+            env.warn(gap);
+        }
+        host::release(env, &reached, &remaining)
+    });
+
     if !must_be_stopped {
         conf::reload_on(env, &staying)?;
     }

@@ -5,12 +5,16 @@ pub mod firewall;
 pub mod network;
 mod new_nodes;
 pub mod ports;
+mod revocation;
+mod trust;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 pub use new_nodes::{auth_over_ssh, node_names, store_node_names};
 use pcsd_client::known_hosts;
+pub use revocation::{end_access, end_earlier_access, release, revoke};
+pub use trust::Trust;
 
 use self::change::Change;
 use crate::cluster::conf::{self, Nameless};

@@ -122,8 +122,7 @@ pub fn is_up(name: &str) -> bool {
 /// The address at which this host has reached another one. A name may also stand for addresses that are of no use between
 /// them, such as that of a container bridge, which both hosts have.
 fn reached_at(env: &Env<'_>, host: &Host, network: &Network, own: &[IpAddr]) -> Option<IpAddr> {
-    let is_over_ssh = env.paths.ssh.as_ref().is_some_and(|ssh| !ssh.through_pcsd.contains_key(&host.name));
-    let connected = network.ssh_address.filter(|_| is_over_ssh);
+    let connected = network.ssh_address.filter(|_| env.paths.is_over_ssh(&host.name));
 
     let mut found: Vec<IpAddr> = connected.into_iter().chain(resolve(&host.address)).collect();
     found.retain(|ip| network.addresses.contains(ip) && !own.contains(ip));

@@ -49,8 +49,8 @@ pub fn store_node_names(env: &mut Env<'_>, given: &[String]) -> Result<Vec<Strin
     Ok(names)
 }
 
-/// Does over SSH what `pcs host auth` does with a password: every node that this command reaches gets a token for the pcsd of
-/// each. The nodes in `changed` are new or have another address; the others keep the entry that this host has for them.
+/// Does over SSH what `pcs host auth` does with a password: every node that this command reaches gets a valid token for the
+/// pcsd of each. The nodes in `changed` are new or have another address; the others keep the address that this host has for them.
 ///
 /// # Errors
 /// When a node does not answer.
@@ -62,26 +62,27 @@ pub fn auth_over_ssh(env: &mut Env<'_>, changed: &[String]) -> Result<(), Error>
 
     let mut authenticated = Vec::new();
     for host in &hosts {
-        if let Some(entry) = stored.hosts.get(&host.name).filter(|_| !changed.contains(&host.name)) {
-            authenticated.push(entry.clone());
-            continue;
+        let old = stored.hosts.get(&host.name);
+        let mut token = host.token.clone();
+        if env.paths.is_over_ssh(&host.name) {
+            let body = old.map_or(Body::None, |old| Body::form([("token", &old.token)]));
+            let reply = remote::query_one(env, host, &format!("remote/{TOKEN_CALL}"), &body)?;
+            token = reply.map_err(|error| error.report())?;
         }
 
-        let mut entry = host.clone();
-        if env.paths.ssh.as_ref().is_some_and(|ssh| !ssh.through_pcsd.contains_key(&host.name)) {
-            let reply = remote::query_one(env, host, &format!("remote/{TOKEN_CALL}"), &Body::None)?;
-            entry.token = reply.map_err(|error| error.report())?;
-        }
         let node = conf.nodes().find(|node| node.name() == Some(&host.name));
-        if let Some((_, address)) = node.and_then(|node| node.addresses().next()) {
-            entry.address = address.into();
-        }
-        authenticated.push(entry);
+        let address =
+            node.and_then(|node| node.addresses().next()).map_or(&*host.address, |(_, first)| first);
+        let listed = Host { address: address.into(), ..host.clone() };
+        let entry = old.filter(|_| !changed.contains(&host.name)).cloned().unwrap_or(listed);
+        authenticated.push(Host { token, ..entry });
     }
 
-    let body = Body::data_json(&KnownHosts::default().change_request(&authenticated, &[]));
-    for reply in remote::query(env, &hosts, "remote/known_hosts_change", &body)?.into_values() {
-        reply.map_err(|error| error.report())?;
+    for host in &hosts {
+        // A new node's copy may have the higher version and replace all others, so it gets the tokens of all hosts.
+        let others = stored.hosts.values().filter(|_| changed.contains(&host.name));
+        let body = Body::data_json(&stored.change_request(others.chain(&authenticated), &[]));
+        remote::query_one(env, host, "remote/known_hosts_change", &body)?.map_err(|error| error.report())?;
     }
     Ok(())
 }

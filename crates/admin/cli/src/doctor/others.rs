@@ -67,8 +67,7 @@ pub(super) fn look(silenced: &Silenced, sbd: &mut Vec<NodeSbd>, warnings: &mut V
         match known.get(&node.name) {
             Some(host) => hosts.push(host),
             None => {
-                let problem =
-                    failed("this host is not authenticated to it", format!("pcs host auth {}", node.name));
+                let problem = failed("this host is not authenticated to it", authentication(&node.name));
                 let found = problem.silenceable(&Code::Pcsd.of(&node.name), silenced);
                 told.entry(node.name.clone()).or_default().push(found);
             }
@@ -247,7 +246,7 @@ fn of_error(name: &str, error: &ReplyError, is_connected: bool, advice: Option<A
             (format!("pcsd is not responding: {cause}"), next)
         }
         ReplyError::Unauthorized(_) | ReplyError::Denied(_) => {
-            ("it does not accept this host's token".into(), format!("pcs host auth {name}"))
+            ("it does not accept this host's token".into(), authentication(name))
         }
         ReplyError::Status { .. } => (error.to_string(), format!("relevo doctor   (run on {name})")),
         ReplyError::InvalidResponse { .. } => {
@@ -255,6 +254,14 @@ fn of_error(name: &str, error: &ReplyError, is_connected: bool, advice: Option<A
         }
     };
     Some(failed(text, remedy))
+}
+
+/// A cluster that `relevo vip add` has set up over SSH has no password for `pcs host auth`.
+fn authentication(node: &str) -> String {
+    format!(
+        "pcs host auth {node}\n    Without a password for hacluster, repeat 'relevo vip add' with --nodes; 'relevo vip config' \
+         prints its other options"
+    )
 }
 
 /// Checks Corosync's links to a node.

@@ -1,7 +1,7 @@
 //! SSH keys with which root on each node logs in to the other nodes without a password: its own, or those of the
 //! user's SSH agent.
 
-use admin::remote::ssh::Prompts;
+use admin::remote::ssh::{KEY_COMMENT, Prompts};
 use base::shell::quote;
 
 use super::{PeerError, Peers};
@@ -58,7 +58,19 @@ impl Peers {
             output.lines().next_back().filter(|line| line.starts_with("ssh-") || line.starts_with("ecdsa-"));
         let failed =
             || PeerError::Failed { node: host.into(), message: "ssh-keygen printed no public key".into() };
-        Ok(format!("{}\n", line.ok_or_else(failed)?))
+
+        // The removal of the node finds its key by this comment.
+        let key = Vec::from_iter(line.ok_or_else(failed)?.split(' ').take(2)).join(" ");
+        Ok(format!("{key} {KEY_COMMENT}{}\n", self.node_name(host)?))
+    }
+
+    /// The name that a host has as a node, or gets when it joins.
+    fn node_name(&self, host: &str) -> Result<String, Error> {
+        if self.members.iter().any(|member| member == host) {
+            return Ok(host.into());
+        }
+        let output = self.script(host, "uname -n", "", Prompts::Never)?;
+        Ok(output.lines().next_back().unwrap_or(host).into())
     }
 
     /// Lets the owners of these public keys log in to a host.

@@ -34,6 +34,7 @@ pub fn usual(call: &str) -> String {
         }})
         .to_string(),
         "reload_corosync_conf" => json!({"code": "not_running"}).to_string(),
+        "relevo_renew_token" => "{}".into(),
         "remove_nodes_from_cib" => done.to_string(),
         "sbd_disable" => "SBD disabled".into(),
         "sbd_enable" => "SBD enabled".into(),

@@ -17,6 +17,7 @@ fn remote_calls() -> Vec<&'static str> {
         procedures::maintenance::inquiry::CALL,
         procedures::protect::survey::CALL,
         admin::host::network::CALL,
+        pcsd_client::renewal::CALL,
         vip::survey::CALL,
         vip::legacy_survey::CALL,
         admin::qdevice::ENSURE_CALL,

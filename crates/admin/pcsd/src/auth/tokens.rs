@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
 
 use crate::auth::access::SUPERUSER;
+use crate::log::Log;
 
 /// The maximum number of tokens per user; the oldest are dropped first. The superuser has no limit, because its oldest
 /// tokens are those by which the nodes authenticate to each other.
@@ -20,22 +21,65 @@ struct Entry {
     creation_date: Option<String>,
 }
 
+impl Entry {
+    fn new(user: &str) -> io::Result<Entry> {
+        let now = sys::clock::local_now().strftime("%Y-%m-%d %H:%M:%S %z").to_string();
+        Ok(Entry { username: user.to_string(), token: random_text()?, creation_date: Some(now) })
+    }
+}
+
 /// The token file.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Tokens {
     path: PathBuf,
+    /// Without a log, warnings go to standard error.
+    log: Option<Log>,
 }
 
 impl Tokens {
     pub fn new(directory: &std::path::Path) -> Self {
-        Tokens { path: directory.join("pcs_users.conf") }
+        Tokens { path: directory.join("pcs_users.conf"), log: None }
     }
 
+    #[must_use]
+    pub fn with_log(self, log: Log) -> Self {
+        Tokens { log: Some(log), ..self }
+    }
+
+    /// A damaged file gives an error of the kind `InvalidData`.
     fn read(&self) -> io::Result<Vec<Entry>> {
         match std::fs::read(&self.path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-            bytes => Ok(serde_json::from_slice(&bytes?).unwrap_or_default()),
+            Ok(bytes) if bytes.trim_ascii().is_empty() => Ok(Vec::new()),
+            // The parser's message is dropped, because it may quote a token.
+            bytes => serde_json::from_slice(&bytes?).map_err(|_| io::ErrorKind::InvalidData.into()),
         }
+    }
+
+    /// A damaged file must not prevent new logins. It is kept, because its tokens may be recovered from it.
+    fn read_for_change(&self) -> io::Result<Vec<Entry>> {
+        match self.read() {
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {}
+            other => return other,
+        }
+
+        let copy = self.path.with_added_extension("damaged");
+        std::fs::rename(&self.path, &copy)?;
+        let warning = format!(
+            "{} was damaged, and has been renamed to {}. Its tokens are no longer valid",
+            self.path.display(),
+            copy.display()
+        );
+        match &self.log {
+            Some(log) => log.warning(&warning),
+            None => sys::errln!("Warning: {warning}"),
+        }
+        Ok(Vec::new())
+    }
+
+    fn write(&self, entries: &[Entry]) -> io::Result<()> {
+        let text = serde_json::to_string_pretty(entries).map_err(io::Error::other)?;
+        sys::file::replace(&self.path, text.as_bytes(), 0o600)
     }
 
     /// Creates a token for a user.
@@ -43,8 +87,7 @@ impl Tokens {
     /// # Errors
     /// If the token cannot be stored.
     pub fn create(&self, user: &str) -> io::Result<String> {
-        let token = random_text()?;
-        let mut entries = self.read()?;
+        let mut entries = self.read_for_change()?;
         let own = entries.iter().filter(|entry| entry.username == user && user != SUPERUSER).count();
         let mut surplus = (own + 1).saturating_sub(MAX_TOKENS);
         entries.retain(|entry| {
@@ -52,11 +95,26 @@ impl Tokens {
             surplus -= usize::from(is_dropped);
             !is_dropped
         });
-        let now = sys::clock::local_now().strftime("%Y-%m-%d %H:%M:%S %z").to_string();
-        entries.push(Entry { username: user.to_string(), token: token.clone(), creation_date: Some(now) });
-        let text = serde_json::to_string_pretty(&entries).map_err(io::Error::other)?;
-        sys::file::replace(&self.path, text.as_bytes(), 0o600)?;
-        Ok(token)
+
+        let new = Entry::new(user)?;
+        entries.push(new.clone());
+        self.write(&entries)?;
+        Ok(new.token)
+    }
+
+    /// Revokes tokens and, if there are any, issues one to the owner of the latest. Returns the revoked ones and the new one.
+    ///
+    /// # Errors
+    /// If the file cannot be changed.
+    pub fn replace(&self, is_revoked: impl Fn(&str) -> bool) -> io::Result<(Vec<String>, Option<String>)> {
+        let (revoked, mut entries): (Vec<Entry>, Vec<Entry>) =
+            self.read_for_change()?.into_iter().partition(|entry| is_revoked(&entry.token));
+        let Some(latest) = revoked.last() else { return Ok((Vec::new(), None)) };
+
+        let new = Entry::new(&latest.username)?;
+        entries.push(new.clone());
+        self.write(&entries)?;
+        Ok((revoked.into_iter().map(|entry| entry.token).collect(), Some(new.token)))
     }
 
     /// The owner of a token. Every stored token is compared, each in constant time.
@@ -109,6 +167,17 @@ mod tests {
         assert_eq!(tokens.user(&token[1..]), None);
         std::fs::write(directory.join("pcs_users.conf"), "not json").unwrap();
         assert_eq!(tokens.user(&token), None);
+    }
+
+    #[test]
+    fn a_damaged_file_is_kept_when_a_token_is_issued() {
+        let scratch = tempfile::tempdir().unwrap();
+        let damaged = r#"[{"username": "hacluster", "token": "old"#;
+        std::fs::write(scratch.path().join("pcs_users.conf"), damaged).unwrap();
+
+        let tokens = Tokens::new(scratch.path());
+        assert_eq!(tokens.user(&tokens.create("ana").unwrap()).as_deref(), Some("ana"));
+        assert_eq!(std::fs::read_to_string(scratch.path().join("pcs_users.conf.damaged")).unwrap(), damaged);
     }
 
     #[test]

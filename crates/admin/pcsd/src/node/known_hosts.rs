@@ -44,7 +44,11 @@ pub fn change(directory: &Path, request: &Value) -> Result<(), ChangeError> {
         return Ok(());
     }
 
-    Withdrawals::update::<KnownHosts>(directory, |record| record.forget(&known.rights()))?;
+    // A node that misses the change must not bring the old tokens back.
+    Withdrawals::update::<KnownHosts>(directory, |record| {
+        record.forget(&known.rights());
+        record.add_adopted(&old.rights() - &known.rights());
+    })?;
     Ok(known.save(&directory.join(KnownHosts::NAME))?)
 }
 

@@ -5,5 +5,6 @@ pub mod known_hosts;
 pub mod local;
 pub mod logs;
 pub mod programs;
+pub mod renewal;
 pub mod services;
 pub mod sync;

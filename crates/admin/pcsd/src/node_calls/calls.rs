@@ -23,7 +23,7 @@ use crate::http::request::{DataError, data};
 use crate::node::local::{COROSYNC_CONF, Cluster, check_host, software};
 use crate::node::services::systemctl;
 use crate::node::sync::Schedule;
-use crate::node::{files, known_hosts, logs, programs, sync};
+use crate::node::{files, known_hosts, logs, programs, renewal, sync};
 use crate::node_calls::{add_ons, status};
 use crate::pcs_web_ui::legacy;
 use crate::peers::forward::Reply;
@@ -307,6 +307,14 @@ async fn settings(name: &str, form: &HashMap<String, String>, context: &CallCont
                     Err(error) => Answer::bad(error.to_string()),
                 },
                 Err(error) => invalid(&error),
+            }
+        }
+        pcsd_client::renewal::CALL => {
+            match data(form).ok().and_then(|data| serde_json::from_value(data).ok()) {
+                Some(request) => {
+                    json_or_error(renewal::renew(context.directory, &request).map(|done| json!(done)))
+                }
+                None => Answer::bad("Invalid input data format"),
             }
         }
         "get_sync_capabilities" => {

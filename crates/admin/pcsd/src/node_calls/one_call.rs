@@ -34,7 +34,10 @@ fn answer() -> std::io::Result<Answer> {
     let (directory, user) =
         (Places::default().directory, User { name: SUPERUSER.into(), groups: Vec::new() });
     if request.name == TOKEN_CALL {
-        return Tokens::new(&directory).create(SUPERUSER).map(Answer::ok);
+        let tokens = Tokens::new(&directory);
+        let mut offered = request.fields.into_iter().map(|(_, token)| token);
+        let valid = offered.find(|token| tokens.user(token).is_some());
+        return valid.map_or_else(|| tokens.create(SUPERUSER), Ok).map(Answer::ok);
     }
 
     let context = CallContext { directory: &directory, user: &user, tls: None };

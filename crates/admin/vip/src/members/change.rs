@@ -20,6 +20,8 @@ const JOIN_TIMEOUT_S: u64 = 40;
 /// How long the checks of a new node may take to pass.
 const SUCCESSOR_TIMEOUT_S: u64 = 20;
 
+const NEW_TOKENS: &str = "The remaining nodes get new tokens for pcs, and the old ones are revoked.";
+
 reports! {
     enum ChangeReport {
         Apart { node: String } = Other(
@@ -40,6 +42,14 @@ pub(super) enum Action {
         nodes: Vec<String>,
         reached: Vec<String>,
         is_local: bool,
+    },
+    /// Ends the access of former nodes, whose removal a node has missed.
+    Revoke {
+        former: Vec<String>,
+    },
+    /// Replaces the tokens that nodes have lost. On those in `damaged`, the file of issued tokens is damaged.
+    Authenticate {
+        damaged: Vec<String>,
     },
     Relink(Links),
     /// Starts a member with its own CIB, and waits until it has joined.
@@ -102,10 +112,23 @@ impl NodeChange {
         match &self.action {
             Action::Synchronize { .. } => "Complete an earlier change of the nodes.".into(),
             Action::Remove { nodes, reached, .. } => {
-                let mut text = format!("Remove {} from the cluster.", nodes.join(" and "));
+                let mut text = format!("Remove {} from the cluster. {NEW_TOKENS}", nodes.join(" and "));
                 for node in nodes.iter().filter(|node| !reached.contains(node)) {
                     text += &format!(
-                        " {node} does not answer as a node, so its own configuration is not erased."
+                        " {node} does not answer as a node, so its own configuration is not erased, and it can hold the \
+                         addresses too. Run 'pcs cluster destroy' there before it returns."
+                    );
+                }
+                text
+            }
+            Action::Revoke { former } => {
+                format!("Complete the removal of {}. {NEW_TOKENS}", former.join(" and "))
+            }
+            Action::Authenticate { damaged } => {
+                let mut text = "Give the nodes the tokens for pcs that they lack.".to_string();
+                for node in damaged {
+                    text += &format!(
+                        " The damaged pcs_users.conf of {node} is renamed to pcs_users.conf.damaged."
                     );
                 }
                 text
@@ -135,7 +158,10 @@ impl NodeChange {
 
     pub(crate) fn progress(&self) -> &'static str {
         match self.action {
-            Action::Synchronize { .. } | Action::Relink(_) => "Updating the nodes",
+            Action::Synchronize { .. }
+            | Action::Revoke { .. }
+            | Action::Authenticate { .. }
+            | Action::Relink(_) => "Updating the nodes",
             Action::Remove { .. } => "Removing a node",
             Action::Start { .. } | Action::Admit { .. } => "Waiting for a node to join",
         }
@@ -169,15 +195,25 @@ impl NodeChange {
                 origin.absent.retain(|node| !reached.contains(node));
                 without(env, is_in_plan, |env| cluster::dismiss(env, &origin, nodes))
             }
+            Action::Revoke { former } => {
+                let gaps = host::end_access(env, &origin.conf.node_labels(), former)?;
+                gaps.into_iter().for_each(|gap| env.warn(gap));
+                Ok(())
+            }
+            Action::Authenticate { .. } => host::auth_over_ssh(env, &[]),
             Action::Relink(links) => relink::run(env, &origin.conf, &members, links),
             Action::Start { node, is_running } => {
                 let host = host::known(env.paths)?.find(node);
                 self.start(env, &origin, &members, &host, *is_running)
             }
-            Action::Admit { node, is_enabled, seen, .. } => {
+            Action::Admit { node, is_listed, is_enabled, seen } => {
                 let host = host::known(env.paths)?.find(&node.name);
                 if Standing::ask(env, &host)?.listing != *seen {
                     return Err(Error::failed(EditReport::Outdated));
+                }
+
+                if !is_listed {
+                    host::end_earlier_access(env, slice::from_ref(&node.name), &origin.conf.node_labels())?;
                 }
 
                 let startup = Startup { enable: *is_enabled, start: true, wait: SETTLE };
@@ -260,13 +296,18 @@ impl fmt::Display for NodeChange {
                 nodes.iter().try_for_each(|node| write!(f, " {}", word(node)))?;
                 f.write_str(if nodes == reached { "" } else { " --skip-offline" })
             }
+            Action::Revoke { former } => {
+                f.write_str("relevo revoke")?;
+                former.iter().try_for_each(|node| write!(f, " {}", word(node)))
+            }
+            Action::Authenticate { .. } => f.write_str("pcs cluster auth"),
             Action::Relink(_) => {
                 f.write_str("pcs cluster link   # add and remove links until they have the new addresses")
             }
             Action::Start { node, .. } => write!(f, "pcs cluster start {} --wait", word(node)),
             Action::Admit { node, is_listed, is_enabled, seen } => {
                 if *is_listed {
-                    write!(f, "pcs cluster node remove {} && ", word(&node.name))?;
+                    write!(f, "pcs cluster node remove {0} && pcs host auth {0} && ", word(&node.name))?;
                 }
                 write!(f, "pcs cluster node add {}", word(&node.name))?;
                 node.addresses.iter().try_for_each(|address| write!(f, " addr={address}"))?;

@@ -1,6 +1,6 @@
 //! The steps that lead from a [`Roster`] to the named nodes, in an order that keeps the addresses in service.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use admin::cluster::{self, NewNode};
@@ -101,7 +101,11 @@ pub(crate) fn plan(
     env.settle(issues)?;
     if actions.iter().any(|action| matches!(action, Action::Admit { .. })) {
         check_networks(env, roster, &links)?;
+    } else if env.paths.ssh.is_some() {
+        // An admission ends with an exchange of the tokens anyway.
+        actions.extend(authentication(roster));
     }
+    actions.extend(revocation(roster, &candidate.wanted.request.removed_nodes));
 
     let force = Force::flags(env.force.flags.iter().copied().filter(|flag| *flag == admin::ForceFlag::Force));
     let change = |action| NodeChange { anchor: roster.anchor.clone(), force: force.clone(), action };
@@ -127,13 +131,45 @@ fn synchronization(roster: &Roster, removed: &[String]) -> Option<Action> {
     let online = roster.entries.iter().filter(|entry| roster.is_online(&entry.host.name));
     let mut listings = online.filter_map(|entry| entry.standing.as_ref()?.listing.as_ref());
 
-    let mut forgotten = nodes::members(&roster.cib);
-    let removed = resolved(&forgotten, removed);
-    forgotten.retain(|node| removed.contains(node) && !roster.is_listed(node));
+    let forgotten = forgotten(roster, removed);
     if forgotten.is_empty() && listings.all(|listing| listing.links == links) {
         return None;
     }
     Some(Action::Synchronize { forgotten })
+}
+
+/// The `removed` nodes that only the CIB still has.
+fn forgotten(roster: &Roster, removed: &[String]) -> Vec<String> {
+    let mut forgotten = nodes::members(&roster.cib);
+    let removed = resolved(&forgotten, removed);
+    forgotten.retain(|node| removed.contains(node) && !roster.is_listed(node));
+    forgotten
+}
+
+/// The named members that have reported their standing.
+fn members(roster: &Roster) -> impl Iterator<Item = (&String, &Standing)> {
+    let listed = roster.entries.iter().filter(|entry| roster.is_listed(&entry.host.name));
+    listed.filter_map(|entry| Some((&entry.host.name, entry.standing.as_ref()?)))
+}
+
+/// A member that still lists a former node has missed its removal, and so still accepts its token.
+fn revocation(roster: &Roster, removed: &[String]) -> Option<Action> {
+    let listed =
+        members(roster).flat_map(|(_, standing)| &standing.listing).flat_map(|listing| &listing.nodes);
+    let mut former = BTreeSet::from_iter(listed.cloned().chain(forgotten(roster, removed)));
+    former.retain(|node| !roster.is_listed(node) && !roster.named.contains(node));
+    (!former.is_empty()).then(|| Action::Revoke { former: Vec::from_iter(former) })
+}
+
+fn authentication(roster: &Roster) -> Option<Action> {
+    let trusts =
+        Vec::from_iter(members(roster).filter_map(|(node, standing)| Some((node, standing.trust.as_ref()?))));
+    if trusts.iter().all(|(node, trust)| trusts.iter().all(|(_, other)| other.reaches(node, trust))) {
+        return None;
+    }
+
+    let damaged = trusts.iter().filter(|(_, trust)| trust.is_damaged).map(|(node, _)| (*node).clone());
+    Some(Action::Authenticate { damaged: damaged.collect() })
 }
 
 fn removal(roster: &Roster, nodes: Vec<String>) -> Option<Action> {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use admin::cluster::{self, Description, Origin, conf};
+use admin::host::Trust;
 use admin::live::LiveStore;
 use admin::remote::{self, Body, Host, ReplyError};
 use admin::service::{self, State};
@@ -94,6 +95,8 @@ pub(crate) struct Standing {
     pub(super) held: Vec<IpAddr>,
     /// Its own addresses, each with its prefix length.
     pub(super) addresses: Vec<(IpAddr, u8)>,
+    /// `None` if it is unknown.
+    pub(super) trust: Option<Trust>,
 }
 
 fn stored_cib(paths: &Paths) -> Result<Option<Document>, String> {
@@ -112,6 +115,7 @@ impl Standing {
             listing: conf.as_ref().map(Listing::of),
             is_running: service::any(State::Active, &["corosync", "pacemaker", "pacemaker_remote"]),
             is_enabled: service::any(State::Enabled, &["pacemaker"]),
+            trust: Trust::of_this_host(paths),
             ..Standing::default()
         };
 

@@ -137,8 +137,8 @@ actions! {
     .dangerous()
     .then(Sequel::ShowList)
     .note(
-        "Deletes the cluster configuration on that node.",
-        "Elimina la configuración del clúster en ese nodo.",
+        "Deletes the cluster configuration on that node, and ends its access to the cluster.",
+        "Elimina la configuración del clúster en ese nodo y le retira el acceso al clúster.",
     );
 
     pub static AUTHENTICATE: Action = Action::new(

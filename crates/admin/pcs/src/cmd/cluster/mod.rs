@@ -197,7 +197,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "cluster node delete",
         synopsis: "<node name> [<node name>]...",
-        about: "Remove nodes from the cluster and destroy the cluster configuration on them.",
+        about: "Remove nodes from the cluster, destroy the cluster configuration on them, and revoke their tokens.",
         options: &["--force", "--skip-offline"],
         run: nodes::remove,
     },
