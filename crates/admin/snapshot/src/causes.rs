@@ -153,8 +153,8 @@ fn check_remedy(check: &Problem, snapshot: &Snapshot) -> Remedy {
         )
     } else if let Some(address) = contested_address(check, snapshot) {
         text!(
-            "remove {address} from the other host that answers for it",
-            "quite {address} del otro equipo que responde por esa dirección"
+            "remove {address} from the other host that answers for it; on a removed node, run pcs cluster destroy",
+            "quite {address} del otro equipo que responde por esa dirección; en un nodo eliminado, ejecute pcs cluster destroy"
         )
     } else if is_network {
         text!(

@@ -154,6 +154,7 @@ fn a_foreign_or_blocked_host_changes_nothing_and_a_removed_one_is_reported() {
         c.run("nodo1", "relevo status").1.contains("also answers for")
     });
     c.ok("nodo1", &declare(&[11, 12]));
+    await_holders(&c, &["nodo1"]);
     c.until("both nodes are healthy", |c| c.ok("nodo1", "relevo vip").matches(": healthy").count() == 2);
     c.ok("nodo2", "pcs pcsd status");
 

@@ -236,7 +236,7 @@ fn a_foreign_host_with_the_address_is_not_blamed_on_the_holder() {
     let expected = [
         "the address of a is in use twice",
         "another host answers",
-        "remove 192.0.2.1 from the other host that answers for it",
+        "remove 192.0.2.1 from the other host that answers for it; on a removed node, run pcs cluster destroy",
     ];
     assert_eq!(blocks(&of_text(&cib, &Outside::default()))[0], expected);
 }
