@@ -174,8 +174,11 @@ class Cluster:
         return not self.has_quorum() and "no-quorum-policy" not in self.architecture.options
 
     def is_unmanaged(self, resource: str) -> bool:
-        top = self.architecture.top(resource).name
-        return (top, "is-managed") in self.overrides or (top, "maintenance") in self.overrides
+        lineage = self.architecture.lineage(resource)
+        return any((name, option) in self.overrides for name in lineage for option in ("is-managed", "maintenance"))
+
+    def is_deleted(self, resource: str) -> bool:
+        return any((name, "deleted") in self.overrides for name in self.architecture.lineage(resource))
 
     def host(self, node: str) -> str:
         launcher = self.architecture.launchers.get(node)
@@ -627,9 +630,9 @@ class Cluster:
             if resource.settings.get("agent") == "fence":
                 continue
             if not resource.parent or architecture.resources[resource.parent].kind == "group":
-                yield f"disable {name}"
+                yield from (f"{verb} {name}" for verb in ("disable", "unmanage"))
             if not resource.parent:
-                yield from (f"{verb} {name}" for verb in ("unmanage", "maintain", "refresh"))
+                yield from (f"{verb} {name}" for verb in ("maintain", "refresh"))
                 yield from self.moves(name)
 
     def moves(self, name: str) -> Iterator[str]:

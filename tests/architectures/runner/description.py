@@ -1,6 +1,5 @@
 """Reads the description of an architecture, and writes it as the configuration section of a CIB."""
 
-import copy
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -132,7 +131,7 @@ def constraint_xml(key: str, statement: Statement) -> str:
 
 
 class Architecture:
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, preamble: str = "") -> None:
         self.name = path.stem
         self.nodes: dict[str, Settings] = {}
         self.options: Settings = {}
@@ -142,7 +141,7 @@ class Architecture:
         self.variables: dict[str, list[str]] = {}
         self.texts: dict[object, str] = {}
 
-        for line in path.read_text().splitlines():
+        for line in (preamble + path.read_text()).splitlines():
             if line.strip() and not line.startswith("#"):
                 self.add(Statement.parse(line))
         self.tops = [resource for resource in self.resources.values() if not resource.parent]
@@ -170,13 +169,6 @@ class Architecture:
             case _:
                 self.constraints.append(statement)
 
-    def without(self, statements: list[Statement]) -> "Architecture":
-        """A copy that lacks some constraints."""
-        other = copy.copy(self)
-        other.constraints = [statement for statement in self.constraints if statement not in statements]
-        other.texts = {}
-        return other
-
     def guests(self) -> Iterator[tuple[str, str]]:
         """Each guest node, with the resource in which it runs."""
         for name, resource in self.resources.items():
@@ -191,6 +183,11 @@ class Architecture:
     def top(self, name: str) -> Resource:
         resource = self.resources.get(name) or Resource(name)
         return self.top(resource.parent) if resource.parent else resource
+
+    def lineage(self, name: str) -> list[str]:
+        """A resource, and those that contain it."""
+        parent = self.resources[name].parent if name in self.resources else ""
+        return [name, *self.lineage(parent)] if parent else [name]
 
     def leader(self, name: str) -> str:
         """The first primitive in a resource."""

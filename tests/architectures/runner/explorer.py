@@ -3,15 +3,15 @@
 import random
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from .cluster import ROLE_AFTER, Cluster
-from .differences import Comparison
+from .listed import Case, Entry
 from .services import describe, services
-from .tally import Tally, is_ordinary
+from .tally import Tally
 from .transitions import NoPlanError, Run, Scheduler, settle
-from .verdicts import Verdict, compare
+from .verdicts import Comparison, Verdict, compare
 
 WALK_LENGTH = 4
 
@@ -20,7 +20,12 @@ WALK_LENGTH = 4
 class Explorer:
     ours: Scheduler
     reference: Scheduler
-    is_verbose: bool = False
+    # An exact case may also end as it does with this scheduler.
+    older_reference: Scheduler | None = None
+    # The listed cases that have not occurred yet.
+    listed: dict[Case, Entry] = field(default_factory=dict)
+    # Whether a case must end as with a reference. Otherwise it must only keep the invariants.
+    is_exact: bool = True
     # Whether our scheduler handles the events before the last one. It then meets the states that it has created.
     is_ours_leading: bool = False
     tally: Tally = field(default_factory=Tally)
@@ -44,24 +49,39 @@ class Explorer:
             # If the last node crashes, nothing fences it, and the model would count its resources as running.
             has_crash = any(" crashes " in event for event in events)
             is_judged = bool(reference.cluster.nodes_that_are("online")) or not has_crash
-            identity = hash((is_ordinary(events), *reference.plans, *start.faults.items()))
+            identity = hash((self.is_exact, *reference.plans, *start.faults.items()))
             if is_judged and identity not in self.seen:
                 self.seen.add(identity)
-                case = Comparison(start, settle(self.ours, start), reference, self.ours, self.reference)
-                self.record(cluster, events, *compare(case))
+                case = Comparison(start, settle(self.ours, start), reference, self.ours)
+                self.record(cluster, events, *self.verdict(case))
                 return case.ours if self.is_ours_leading else reference
             return settle(self.ours, start) if self.is_ours_leading else reference
         except NoPlanError as error:
-            verdict = Verdict.SKIPPED if error.scheduler is self.reference else Verdict.UNSAFE
+            verdict = Verdict.UNSAFE if error.scheduler is self.ours else Verdict.SKIPPED
             self.record(cluster, events, verdict, str(error))
             return None
 
+    def verdict(self, case: Comparison) -> tuple[Verdict, str]:
+        verdict, details = compare(case)
+        if self.is_exact and self.older_reference and verdict in (Verdict.DOWN, Verdict.DIFFERENT):
+            older = compare(replace(case, reference=settle(self.older_reference, case.start)))
+            if older[0] == Verdict.EQUAL:
+                return older
+        return verdict, details
+
     def record(self, cluster: Cluster, events: list[str], verdict: Verdict, details: str) -> None:
-        self.tally.add(events, verdict)
-        if verdict != Verdict.EQUAL and (verdict != Verdict.DOCUMENTED or self.is_verbose):
-            kind = "ordinary" if is_ordinary(events) else "irregular"
+        case = Case(cluster.architecture.name, "; ".join(events))
+        entry = self.listed.get(case)
+        if self.is_exact and entry and entry.details == details and verdict != Verdict.UNSAFE:
+            del self.listed[case]
+            verdict = Verdict.LISTED
+
+        counts = self.tally.exact if self.is_exact else self.tally.combined
+        counts[verdict] += 1
+        if verdict not in (Verdict.EQUAL, Verdict.LISTED):
+            kind = "exact" if self.is_exact else "combined"
             leader = " --ours-leads" if self.is_ours_leading else ""
-            print(f"{verdict} {kind} {cluster.architecture.name}{leader} '{'; '.join(events)}' {details}", flush=True)
+            print(f"{verdict} {kind} {case.architecture}{leader} '{case.events}' {details}", flush=True)
 
     def single_events(self, healthy: Cluster, pattern: re.Pattern[str]) -> None:
         for event in filter(pattern.search, all_events(healthy)):
@@ -78,7 +98,12 @@ class Explorer:
                     self.judge(run.cluster, [event, second])
             if event.startswith(("lose", "standby", "ban")):
                 for variant in disturbances(event, run):
-                    self.judge(healthy, [variant])
+                    # A fault during the recovery is a second event.
+                    replace(self, is_exact=" @" in variant).judge(healthy, [variant])
+
+        for case in self.listed:
+            self.tally.outdated += 1
+            print(f"outdated {case.architecture} '{case.events}'", flush=True)
 
     def pairs(self, healthy: Cluster, pattern: re.Pattern[str]) -> None:
         for first in filter(pattern.search, all_events(healthy)):

@@ -7,16 +7,10 @@ from dataclasses import dataclass, field
 
 from .verdicts import Verdict
 
-# The shares of the irregular cases that may be harmful, and that may be harmful, misplaced or minor.
-HARMFUL_SHARE_MAX = 0.01
-DEVIATING_SHARE_MAX = 0.04
-# The share of all cases for which the reference may give no plan.
+# The share of the combined cases in which only the reference may end with a service. The README derives it.
+DOWN_SHARE_MAX = 0.01
+# The share of all cases that may be skipped.
 SKIPPED_SHARE_MAX = 0.01
-
-
-def is_ordinary(events: list[str]) -> bool:
-    """After a failed stop or an action by hand, the result of the reference is often not the right one either."""
-    return not any("stop fails " in event or "by-hand " in event for event in events)
 
 
 def summary(counts: Counter[Verdict], kind: str) -> str:
@@ -26,37 +20,35 @@ def summary(counts: Counter[Verdict], kind: str) -> str:
 
 @dataclass
 class Tally:
-    ordinary: Counter[Verdict] = field(default_factory=Counter)
-    irregular: Counter[Verdict] = field(default_factory=Counter)
-
-    def add(self, events: list[str], verdict: Verdict) -> None:
-        counts = self.ordinary if is_ordinary(events) else self.irregular
-        counts[verdict] += 1
+    # The cases that must end as with the reference.
+    exact: Counter[Verdict] = field(default_factory=Counter)
+    # The cases that must keep the invariants.
+    combined: Counter[Verdict] = field(default_factory=Counter)
+    # The number of listed cases that no longer differ as the list says.
+    outdated: int = 0
 
     def update(self, other: "Tally") -> None:
-        self.ordinary += other.ordinary
-        self.irregular += other.irregular
+        self.exact += other.exact
+        self.combined += other.combined
+        self.outdated += other.outdated
 
-    def failures(self, minor_max: int = 0) -> Iterator[str]:
+    def failures(self) -> Iterator[str]:
         """The limits that the run has exceeded."""
-        both = self.ordinary + self.irregular
+        both = self.exact + self.combined
         if both.total() == both[Verdict.SKIPPED]:
             yield "no case was compared"
 
-        irregular = self.irregular.total()
-        deviating = sum(self.irregular[verdict] for verdict in (Verdict.HARMFUL, Verdict.MISPLACED, Verdict.MINOR))
+        unlisted = self.exact[Verdict.DOWN] + self.exact[Verdict.DIFFERENT] + self.exact[Verdict.SKIPPED]
         limits = [
-            ("unsafe", both[Verdict.UNSAFE], 0),
-            ("harmful ordinary", self.ordinary[Verdict.HARMFUL], 0),
-            ("misplaced ordinary", self.ordinary[Verdict.MISPLACED], 0),
-            ("minor ordinary", self.ordinary[Verdict.MINOR], minor_max),
-            ("harmful irregular", self.irregular[Verdict.HARMFUL], math.ceil(HARMFUL_SHARE_MAX * irregular)),
-            ("deviating irregular", deviating, math.ceil(DEVIATING_SHARE_MAX * irregular)),
-            ("skipped", both[Verdict.SKIPPED], math.ceil(SKIPPED_SHARE_MAX * both.total())),
+            ("are unsafe", both[Verdict.UNSAFE], 0),
+            ("differ and are not listed", unlisted, 0),
+            ("are listed but do not differ in that way", self.outdated, 0),
+            ("leave a service down", self.combined[Verdict.DOWN], math.ceil(DOWN_SHARE_MAX * self.combined.total())),
+            ("are skipped", both[Verdict.SKIPPED], math.ceil(SKIPPED_SHARE_MAX * both.total())),
         ]
         for kind, count, limit in limits:
             if count > limit:
-                yield f"{count} {kind} cases, and the limit is {limit}"
+                yield f"{count} cases {kind}, and the limit is {limit}"
 
     def __str__(self) -> str:
-        return f"{summary(self.ordinary, 'ordinary')}, {summary(self.irregular, 'irregular')}"
+        return f"{summary(self.exact, 'exact')}, {summary(self.combined, 'combined')}"

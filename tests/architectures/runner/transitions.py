@@ -14,7 +14,7 @@ from pathlib import Path
 
 from .cluster import ROLE_AFTER, Action, Cluster, Place
 from .description import attributes
-from .orderings import broken_orderings
+from .orderings import Moment, broken_orderings
 from .services import Service, is_wanted, offers, services
 
 TRANSITIONS_MAX = 20
@@ -94,13 +94,9 @@ class Run:
     # These lacked a primary from the beginning, so their first stop costs nothing.
     broken: set[Service]
     plans: dict[str, Graph] = field(default_factory=dict)
-    # The state from which each plan was made.
-    states: dict[str, Cluster] = field(default_factory=dict)
     trace: list[str] = field(default_factory=list)
     changes: list[Action] = field(default_factory=list)
     steps: int = 0
-    # The changes that the last transition has planned but could not reach.
-    stalled: list[Action] = field(default_factory=list)
 
     def execute(self, graph: Graph, steps_max: float | None) -> None:
         """Performs all actions that are ready at once, step by step."""
@@ -125,7 +121,8 @@ class Run:
                 return
             before = offers(self.cluster) if changes else set()
             for action in changes:
-                self.cluster.violations |= Counter(set(broken_orderings(self.cluster, action)))
+                broken = broken_orderings(self.cluster, action, Moment(graph.values(), changes))
+                self.cluster.violations |= Counter(set(broken))
             is_aborted |= is_overtaken and not graph[ready[0]].is_pseudo
             is_aborted |= not all([self.cluster.perform(graph[key]) for key in ready])
             if changes:
@@ -135,8 +132,7 @@ class Run:
                 self.steps += 1
                 is_aborted |= self.steps == steps_max
 
-        self.stalled = [] if is_aborted else [graph[key] for key in graph.keys() - done if is_change(graph[key])]
-        if self.stalled:
+        if not is_aborted and any(is_change(graph[key]) for key in graph.keys() - done):
             self.cluster.interruptions["a transition stalls"] = 1
 
     def count_interruptions(self, before: set[Service], changes: list[Action]) -> None:
@@ -174,14 +170,12 @@ def settle(scheduler: Scheduler, start: Cluster, steps_max: float | None = None)
         steps = run.steps
         is_repeated = cib in run.plans
         graph = run.plans[cib] = scheduler.plan(cib)
-        run.states[cib] = run.cluster.copy()
         if all(action.is_pseudo for action in graph.values()) and not run.cluster.in_flight:
-            run.stalled = []
             return run
         run.trace.append(f"(plan {number})")
         run.execute(graph, steps_max)
         if is_repeated and run.steps == steps:
             return run
 
-    run.cluster.dangers["never rests"] = 1
+    run.cluster.violations["never rests"] = 1
     return run

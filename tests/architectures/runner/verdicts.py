@@ -2,15 +2,14 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from enum import StrEnum, auto
 from functools import cache
 from typing import NamedTuple
 
 from .cluster import Cluster
-from .differences import Comparison, costly_difference, documented_difference
-from .services import broken_colocations, describe, family, services, wanted_offers
-from .transitions import Graph, Run, is_change, settle
+from .services import Service, broken_colocations, describe, family, services, wanted_offers
+from .transitions import Graph, Run, Scheduler, is_change, settle
 
 COSTS_SHOWN = 8
 NOTIFIED_NODES = [
@@ -22,12 +21,25 @@ class Verdict(StrEnum):
     """The README defines these."""
 
     UNSAFE = auto()
-    HARMFUL = auto()
-    MISPLACED = auto()
-    MINOR = auto()
-    DOCUMENTED = auto()
+    DOWN = auto()
+    DIFFERENT = auto()
+    LISTED = auto()
     EQUAL = auto()
     SKIPPED = auto()
+
+
+@dataclass
+class Comparison:
+    """The runs of both schedulers from one state."""
+
+    start: Cluster
+    ours: Run
+    reference: Run
+    our_scheduler: Scheduler
+
+
+def surplus(run: Run, other: Run) -> list[Service]:
+    return list((Counter(services(run.cluster)) - Counter(services(other.cluster))).elements())
 
 
 def orderings(graph: Graph) -> dict[str, set[str]]:
@@ -92,9 +104,8 @@ class Costs(NamedTuple):
     def beyond(self, other: "Costs") -> "Costs":
         return Costs(*(own - theirs for own, theirs in zip(self, other, strict=True)))
 
-    def is_harmful(self) -> bool:
-        is_disruptive = any(cost.startswith(("demote ", "fence ")) for cost in self.lesser)
-        return bool(self.dangers or self.missing) or is_disruptive
+    def has_fencing(self) -> bool:
+        return any(cost.startswith("fence ") for cost in self.lesser)
 
     def __str__(self) -> str:
         return ", ".join([cost for kind in self for cost in sorted(kind)][:COSTS_SHOWN])
@@ -140,7 +151,7 @@ def further_costs(ours: Run, reference: Run) -> Costs:
 
 
 def meets_fault_alone(case: Comparison) -> bool:
-    """Whether a fault hits an action that only we perform, and that has no unexplained cost when it succeeds."""
+    """Whether a fault hits an action that only we perform, and nothing is unsafe or down if that action succeeds."""
     performed = {(action.task, action.place) for action in case.reference.changes}
     spared = case.start.copy()
     spared.faults = {key: fault for key, fault in spared.faults.items() if key in performed}
@@ -148,7 +159,7 @@ def meets_fault_alone(case: Comparison) -> bool:
         return False
 
     other = replace(case, start=spared, ours=settle(case.our_scheduler, spared))
-    return compare(other)[0] in (Verdict.EQUAL, Verdict.DOCUMENTED)
+    return compare(other)[0] in (Verdict.EQUAL, Verdict.DIFFERENT)
 
 
 def compare(case: Comparison) -> tuple[Verdict, str]:
@@ -156,21 +167,17 @@ def compare(case: Comparison) -> tuple[Verdict, str]:
     further = further_costs(case.ours, case.reference)
     sides = {
         "costs": str(further),
-        "only ours": describe(case.only_ours),
-        "only the reference": describe(case.only_reference),
+        "only ours": describe(surplus(case.ours, case.reference)),
+        "only the reference": describe(surplus(case.reference, case.ours)),
     }
     details = "; ".join(f"{side}: {text}" for side, text in sides.items() if text)
 
     if further.violations:
         return Verdict.UNSAFE, details
-    if further.is_harmful() and (difference := costly_difference(case, set().union(*further))):
-        return Verdict.DOCUMENTED, f"{details} ({difference})"
-    if further.is_harmful() and meets_fault_alone(case):
+    if (further.has_fencing() or further.missing) and meets_fault_alone(case):
         return Verdict.SKIPPED, f"{details} (the reference does not meet the fault)"
-    if further.is_harmful():
-        return Verdict.HARMFUL, details
-    if not case.only_ours and not case.only_reference:
-        return Verdict.MINOR if further.lesser else Verdict.EQUAL, details
-    if difference := documented_difference(case):
-        return Verdict.DOCUMENTED, f"{details} ({difference})"
-    return Verdict.MISPLACED, details
+    if further.has_fencing():
+        return Verdict.UNSAFE, details
+    if further.missing:
+        return Verdict.DOWN, details
+    return Verdict.DIFFERENT if details else Verdict.EQUAL, details

@@ -212,7 +212,7 @@ fn of_scheduler() -> Vec<Part> {
         oracle("partitions", "--safety partitions").with_seed(range),
         architectures("recoveries", &["--recoveries"]),
         architectures("pairs", &["--pairs", PAIRS]),
-        architectures("walks", &["--walks", "30", "--minor", "20"]).with_seed(seed_option),
+        architectures("walks", &["--walks", "30"]).with_seed(seed_option),
     ]
 }
 
