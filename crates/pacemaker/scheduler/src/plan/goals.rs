@@ -50,7 +50,9 @@ pub(super) fn shortfalls(
             }
         }
 
-        for need in needs.iter().filter(|need| need.bond != Bond::Initial || due.contains(&need.dependent)) {
+        // An unmanaged resource passes its own shortfall on, so the indirect needs add nothing.
+        let direct = needs.iter().filter(|need| !need.is_indirect);
+        for need in direct.filter(|need| need.bond != Bond::Initial || due.contains(&need.dependent)) {
             if need.dependent.phase.raises_role()
                 && need.prerequisite.phase.raises_role()
                 && (need.bond == Bond::Lasting || state.is_controlled(need.dependent.resource))
@@ -88,6 +90,7 @@ pub(super) fn overlooked(
 ) -> Vec<Step> {
     let is_open = |need: &&Need<'_>| {
         need.bond == Bond::Initial
+            && !need.is_indirect
             && need.dependent.phase.raises_role()
             && need.prerequisite.phase.raises_role()
             && causes.has(need.dependent)

@@ -15,6 +15,7 @@ mod forfeits;
 mod futile;
 mod goals;
 mod implications;
+mod indirect;
 mod migrations;
 mod needs;
 mod obstacles;
@@ -30,6 +31,7 @@ use cib_model::fast_hash::FastMap;
 pub use access::Access;
 pub use causes::Cause;
 use implications::{Implications, Statement};
+pub(crate) use indirect::IndirectOrdering;
 pub use obstacles::Obstacle;
 
 pub use crate::constraints::Phase;
@@ -148,6 +150,7 @@ pub struct Plan {
     pub(crate) outline: Outline,
     /// The configured orderings and the implied ones.
     pub(crate) orderings: Arc<[Ordering]>,
+    pub(crate) indirect_orderings: BTreeSet<IndirectOrdering>,
     causes: Solution<Cause>,
     obstacles: Solution<Obstacle>,
     migrations: FastMap<ResourceIdx, Migration>,
@@ -178,7 +181,8 @@ pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placeme
                 // The demotion also awaits these stops, so its new reason could lead in a circle.
                 obstacles.supplement(solve(&outline));
             }
-            return Plan { outline, orderings, causes, obstacles, migrations, recheck };
+            let indirect_orderings = indirect::orderings(&needs);
+            return Plan { outline, orderings, indirect_orderings, causes, obstacles, migrations, recheck };
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use cib_model::fast_hash::FastMap;
 
-use super::{OrderingIdx, Phase, Step};
+use super::{OrderingIdx, Phase, Step, indirect};
 use crate::constraints::Colocation;
 use crate::placement::Placement;
 use crate::requirements::{Bond, Reach, Requirement, performer};
@@ -16,6 +16,8 @@ pub(super) struct Need<'a> {
     pub bond: Bond,
     /// The part of the prerequisite whose step the dependent has to repeat, because it would keep a stale connection or mount.
     pub trigger: Option<ResourceIdx>,
+    /// The dependent has taken the need over from an unmanaged prerequisite.
+    pub is_indirect: bool,
 }
 
 /// Which part of the prerequisite satisfies a need.
@@ -69,6 +71,10 @@ pub(super) fn collect<'a>(state: &'a ClusterState, placement: &'a Placement) -> 
             Bond::Initial | Bond::Lasting => collector.add_ordering(requirement),
         }
     }
+
+    let inherited = indirect::needs(state, &collector.needs);
+    collector.needs.extend(inherited);
+
     for &primitive in placement.decision_order() {
         collector.add_remote_node(primitive);
     }
@@ -134,7 +140,8 @@ impl Collector<'_> {
                 && state.resource(first).parent == state.resource(primitive).parent;
             let restarts = bond == Bond::Lasting && !is_address && !matches!(reach, Reach::AtLeast(..));
             let trigger = if uses_local { local } else { Some(performer) }.filter(|_| restarts);
-            let need = Need { dependent: dependent.phase.of(primitive), prerequisite, scope, bond, trigger };
+            let dependent = dependent.phase.of(primitive);
+            let need = Need { dependent, prerequisite, scope, bond, trigger, is_indirect: false };
 
             // A container is of no use to its partner without the service in it.
             if config.service(first) != performer && matches!(scope, Scope::SameNode(Some(_))) {
@@ -182,7 +189,7 @@ impl Collector<'_> {
                 (false, None) => continue,
             };
             let dependent = dependent.phase.of(primitive);
-            self.needs.push(Need { dependent, prerequisite, scope, bond, trigger: None });
+            self.needs.push(Need { dependent, prerequisite, scope, bond, trigger: None, is_indirect: false });
         }
     }
 
@@ -204,6 +211,7 @@ impl Collector<'_> {
                 scope: Scope::Any,
                 bond: Bond::Lasting,
                 trigger,
+                is_indirect: false,
             });
         }
     }

@@ -132,29 +132,11 @@ pub(super) fn solve(
             if causes.has(need.dependent) && is_awaited && !is_unconditional(state, outline, need.dependent) {
                 add_need(rules, need);
             }
-            if let Some(start) = start_below_unmanaged(state, need).filter(|_| causes.has(need.dependent)) {
-                rules.all(&[start], need.dependent, Obstacle::Awaits(start));
-            }
             if need.bond == Bond::Lasting {
                 add_reverse(state, outline, causes, &in_use, &stalled, rules, need);
             }
         }
     })
-}
-
-/// The start of a stopped member from which only unmanaged members separate the dependent in its ordered group. Those need no
-/// start of their own, so they would not pass on its obstacle.
-fn start_below_unmanaged(state: &ClusterState, need: &Need<'_>) -> Option<Step> {
-    let Need { dependent, prerequisite: first, bond, .. } = *need;
-    let is_link = [first.phase, dependent.phase] == [Phase::Start; 2] && bond == Bond::Lasting;
-    if !is_link || state.is_controlled(first.resource) {
-        return None;
-    }
-
-    let group = state.resource(state.config.group_of(dependent.resource)?);
-    let earlier = group.children.iter().rev().skip_while(|member| **member != first.resource);
-    let member = earlier.copied().find(|member| state.is_controlled(*member))?;
-    (group.as_group()?.ordered && state.role(member) == Role::Stopped).then_some(Phase::Start.of(member))
 }
 
 /// Whether a stop or demotion waits for nothing, because a fencing stands for it or its role is forfeited.

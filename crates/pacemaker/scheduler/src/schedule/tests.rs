@@ -6,6 +6,8 @@ mod following;
 
 mod holding;
 
+mod indirect;
+
 mod loops;
 
 mod asymmetry;

@@ -108,6 +108,8 @@ fn no_reference_architecture_fails_over_worse_than_with_pacemaker() {
             ("postgresql-paf", "unmanage pg-clone; lose n2 + lose n3"),
             // A loss of quorum must not unmount the file system below an unmanaged virtual machine.
             ("libvirt-utilization", "unmanage vma; lose n2 + lose n3"),
+            // An ordering does not end at an unmanaged resource.
+            ("ordered-tiers", "unmanage db; standby n1"),
             // An unmanaged or blocked address in a loop of colocations neither prevents a failover nor reverses it.
             ("drbd-follows-address", "unmanage vip; standby n1"),
             ("drbd-follows-address", "fail vip n1 + stop fails vip n1; unmanage fs"),

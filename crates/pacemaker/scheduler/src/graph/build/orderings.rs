@@ -8,7 +8,7 @@ use super::{Action, ActionIdx, Draft, Strength, Work};
 use crate::config::PlacementStrategy;
 use crate::constraints::OrderingKind;
 use crate::ids::IndexVec;
-use crate::plan::{Access, Phase, Step};
+use crate::plan::{Access, IndirectOrdering, Phase, Step};
 use crate::requirements::Bond;
 use crate::{NodeIdx, ResourceIdx, Role};
 
@@ -73,9 +73,21 @@ pub(super) fn add(draft: &mut Draft<'_>) {
         }
     }
 
+    add_indirect(draft);
     separate(draft);
     if draft.state.config.options.placement_strategy != PlacementStrategy::Default {
         release_capacity(draft);
+    }
+}
+
+/// Orders the actions on both sides of unmanaged resources. These edges give way in a loop, which the unmanaged resource has opened.
+fn add_indirect(draft: &mut Draft<'_>) {
+    for &IndirectOrdering { first, then, is_symmetrical } in &draft.plan.indirect_orderings {
+        draft.order_steps(first, then, Strength::Preferred);
+        order_migrations(draft, first, then, Strength::Preferred);
+        if is_symmetrical {
+            draft.order_steps(then.inverse(), first.inverse(), Strength::Helpful);
+        }
     }
 }
 

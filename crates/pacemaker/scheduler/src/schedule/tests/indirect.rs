@@ -1,0 +1,73 @@
+//! Orderings that lead through unmanaged resources. The actions are those of Pacemaker 3.0, and their order that of the constraints.
+
+use super::*;
+
+const FAILED: &str = "start=0@1 monitor=1@2";
+const RESTARTS: [&str; 4] = ["export_stop_0 n1", "fs_stop_0 n1", "fs_start_0 n1", "export_start_0 n1"];
+
+/// `fs` has failed below the running `export`. The resources in between have this meta attribute.
+fn chain(middle: &[&str], meta: &str) -> Example {
+    let mut example = Example::default().primitive("fs", "").recorded("fs", 1, FAILED);
+    let mut previous = "fs";
+    for id in middle {
+        example = example.running(id, meta).order(previous, id);
+        previous = id;
+    }
+    example.running("export", "").order(previous, "export")
+}
+
+#[test]
+fn a_restart_passes_through_unmanaged_resources() {
+    for meta in ["is-managed=false", "maintenance=true"] {
+        for middle in [&["daemon"][..], &["daemon", "locks", "quota"]] {
+            assert_sequence(&chain(middle, meta).schedule(), &RESTARTS);
+        }
+    }
+}
+
+#[test]
+fn a_restart_passes_through_an_unmanaged_clone() {
+    let example = Example::default().primitive("fs", "").recorded("fs", 1, FAILED).running("export", "");
+    let example =
+        example.cloned("daemon", "is-managed=false").started("daemon", 1, 0).started("daemon", 2, 0);
+    assert_sequence(
+        &example.order("fs", "daemon-clone").order("daemon-clone", "export").schedule(),
+        &RESTARTS,
+    );
+}
+
+#[test]
+fn only_the_interleaved_instance_on_the_same_node_restarts() {
+    let mut example =
+        Example::default().cloned("fs", "interleave=true").recorded("fs", 1, FAILED).started("fs", 2, 0);
+    for (id, meta) in [("daemon", "interleave=true is-managed=false"), ("export", "interleave=true")] {
+        example = example.cloned(id, meta).started(id, 1, 0).started(id, 2, 0);
+    }
+
+    let schedule = example.order("fs-clone", "daemon-clone").order("daemon-clone", "export-clone").schedule();
+    assert_eq!(calls(&schedule), ["start export n1", "start fs n1", "stop export n1", "stop fs n1"]);
+}
+
+#[test]
+fn no_member_runs_above_a_failed_one_that_an_unmanaged_one_holds() {
+    for results in ["start=0@1", FAILED] {
+        let example = Example::default().primitive("fs", "").recorded("fs", 1, FAILED);
+        let example =
+            example.running("db", "is-managed=false").primitive("app", "").recorded("app", 1, results);
+        assert_eq!(calls(&example.grouped("stack").schedule()), ["stop app n1"], "{results}");
+    }
+}
+
+#[test]
+fn an_asymmetrical_ordering_passes_no_restart_on() {
+    let example = Example::default().primitive("fs", "").recorded("fs", 1, FAILED);
+    let example = example.running("daemon", "is-managed=false").running("export", "");
+    let example = example.order_with("fs", "daemon", "symmetrical='false'").order("daemon", "export");
+    assert_eq!(calls(&example.schedule()), ["start fs n1", "stop fs n1"]);
+}
+
+#[test]
+fn a_loop_of_unmanaged_resources_ends() {
+    let example = chain(&["daemon", "locks"], "is-managed=false").order("locks", "daemon");
+    assert_sequence(&example.schedule(), &RESTARTS);
+}
