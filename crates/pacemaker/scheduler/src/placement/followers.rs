@@ -163,20 +163,13 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
         }
         let mut preferred = preference(board, unit, path, outlook);
 
-        // A ban moves the unit only if the follower can come along. One that stays where it is still speaks for its own followers.
+        // A follower that is unmanaged or blocked cannot come along, and may use the unit where it is. Its own followers still count.
+        let is_immobile = is_held || board.placement.possible.is_fixed(follower);
         let reachable = if is_held { &occupied } else { possible };
-        // As with Pacemaker, a group also leaves the node of a ban if the banned member stays stopped.
-        let group = board.state.config.group_of(follower.resource());
-        let is_stopped_member = matches!(unit, Unit::Single(_))
-            && possible.count() == 0
-            && group.is_some()
-            && group == board.state.config.group_of(unit.resource());
-        let is_futile =
-            path.weight > 0.0 && !is_stopped_member && is_futile_ban(&preferred, reachable, &occupied);
-        if is_futile {
+        let is_ignored = is_immobile || is_outlasted(board, unit, path);
+        if is_ignored && path.weight > 0.0 && is_futile_ban(&preferred, reachable, &occupied) {
             preferred = scores.map(|own| own.and(Some(Score::ZERO)));
         }
-        let is_stranded = is_futile && possible.count() == 0;
 
         // The unit makes way for a follower that avoids it only if that follower has nowhere else to go.
         if path.weight < 0.0 && !is_cornered(board, unit, path, &preferred) {
@@ -193,7 +186,7 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
                 .filter_map(|(_, score, is_full)| score.filter(|_| is_displaced || !is_full))
                 .max()
         };
-        let is_granted = !is_stranded && best(&sum) >= best(&scores).min(Some(Score::ZERO));
+        let is_granted = best(&sum) >= best(&scores).min(Some(Score::ZERO));
         if is_granted {
             scores = sum;
             let is_bound = path.is_binding && !matches!(follower, Unit::Promoted(_));
@@ -255,6 +248,17 @@ fn is_held(board: &Board<'_>, mut paths: Vec<Path>, node: NodeIdx) -> bool {
         is_banned &= paths.len() > waiting;
     }
     is_held
+}
+
+/// Whether a less important dependent runs beside a promoted role. Pacemaker then keeps the promotion in place against a ban, so
+/// a switchover that the banned follower cannot join would interrupt a service that Pacemaker leaves alone.
+fn is_outlasted(board: &Board<'_>, unit: Unit, path: Path) -> bool {
+    let mut later =
+        board.relations.dependents(unit).iter().skip_while(|link| link.colocation != path.first).skip(1);
+    unit.role().is_some()
+        && later.any(|link| {
+            board.placement.colocations[link.colocation].score > Score::ZERO && has_role(board, link.other)
+        })
 }
 
 /// Whether a follower rejects all nodes that the unit occupies, although it can run on no other.
@@ -386,9 +390,6 @@ fn entered_group(board: &Board<'_>, path: Path) -> Option<ResourceIdx> {
 
 /// Without `influence`, a dependent may choose where its primary starts, but never interrupts it.
 fn has_influence(board: &Board<'_>, colocation: &Colocation, primary: Unit) -> bool {
-    if matches!(primary, Unit::Promoted(_)) && colocation.primary_role == Some(Role::Unpromoted) {
-        return false;
-    }
     colocation.influence || board.state.resource_state(primary.resource()).active_on.is_empty()
 }
 
@@ -397,6 +398,18 @@ fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Sc
     let follower = path.last.other;
     let remaining = remaining_scores(board, unit, path, outlook);
     let mut scores = remaining.unwrap_or_else(|| board.own_scores[follower.resource()].clone());
+
+    // The stickiness of a dependent of the unpromoted role would draw the promotion after it, from node to node without end.
+    if unit.role().is_some()
+        && board.placement.colocations[path.first].primary_role == Some(Role::Unpromoted)
+        && has_role(board, unit)
+        && let Some(current) = board.current_node(follower.resource())
+        && let Some(stickiness) = board.placement.tables[follower.resource()]
+            .steps(current)
+            .find(|step| step.reason == ScoreReason::Stickiness)
+    {
+        scores.set(current, stickiness.from);
+    }
 
     // If the first member of a group cannot run, the ban that the others share with it must not cause a switchover.
     let colocation = &board.placement.colocations[path.last.colocation];

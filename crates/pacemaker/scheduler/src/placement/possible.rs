@@ -18,6 +18,8 @@ pub(super) struct Possible {
     masks: Vec<NodeMask>,
     /// For each node that a unit has lost to its primaries, the unit that lacked it first.
     origins: Vec<NodeMap<Option<Unit>>>,
+    /// The units that stay where they are, whatever their constraints.
+    fixed: BTreeSet<Unit>,
 }
 
 impl Possible {
@@ -31,9 +33,11 @@ impl Possible {
         let mut origins = vec![NodeMap::<Option<Unit>>::default(); masks.len()];
         let mut dependents = vec![Vec::new(); masks.len()];
         let mut successors = dependents.clone();
+        let mut fixed = BTreeSet::new();
         for (position, &unit) in units.iter().enumerate() {
             if let Some(nodes) = fixed_nodes(board, unit) {
                 masks[unit.slot()] = nodes;
+                fixed.insert(unit);
                 continue;
             }
             masks[unit.slot()] = permitted_nodes(board, unit, &usable);
@@ -66,11 +70,15 @@ impl Possible {
                 }
             }
         }
-        Possible { masks, origins }
+        Possible { masks, origins, fixed }
     }
 
     pub fn origin(&self, unit: Unit, node: NodeIdx) -> Option<Unit> {
         self.origins[unit.slot()].get(node)
+    }
+
+    pub fn is_fixed(&self, unit: Unit) -> bool {
+        self.fixed.contains(&unit)
     }
 
     pub fn nodes(&self, unit: Unit) -> &NodeMask {

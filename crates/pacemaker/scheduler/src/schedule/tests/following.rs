@@ -117,16 +117,44 @@ fn an_address_stays_if_the_agent_allows_no_promotion_elsewhere() {
 }
 
 #[test]
-fn the_ban_of_a_follower_without_its_prerequisite_causes_no_takeover() {
-    for (meta, moves) in [("target-role=Stopped", false), ("", true)] {
+fn the_ban_of_a_stopped_follower_moves_the_promotion() {
+    for (licence, app) in [("target-role=Stopped", ""), ("", "target-role=Stopped"), ("", "")] {
         let example = Example::default()
-            .primitive("licence", meta)
-            .primitive("app", "")
+            .primitive("licence", licence)
+            .primitive("app", app)
             .order("licence", "app")
             .ban("app", "n1")
             .with_promoted_db("app", "INFINITY");
-        assert_eq!(has(&example.schedule(), "db_demote_0 n1"), moves, "{meta}");
+        assert!(has(&example.schedule(), "db_demote_0 n1"), "{licence} {app}");
     }
+}
+
+#[test]
+fn the_ban_of_a_disabled_follower_moves_a_primitive() {
+    let example = Example::default().running("fs", "").primitive("app", "target-role=Stopped");
+    assert_eq!(
+        calls(&example.colocate("app", "fs").ban("app", "n1").schedule()),
+        ["start fs n2", "stop fs n1"]
+    );
+}
+
+fn with_reader(meta: &str) -> Example {
+    let example = Example::default()
+        .with_promotable("db", [100, 100])
+        .primitive("reader", meta)
+        .started("reader", 2, 0);
+    example.colocate_with("reader", "db-clone", "score='INFINITY' with-rsc-role='Unpromoted'")
+}
+
+#[test]
+fn the_preference_of_a_dependent_of_the_unpromoted_role_counts_for_the_promotion() {
+    assert!(has(&with_reader("").prefer("reader", "n2").schedule(), "db_promote_0 n2"));
+}
+
+/// Pacemaker promotes the instance beside the dependent, moves the dependent away, and repeats both without end.
+#[test]
+fn the_stickiness_of_a_dependent_of_the_unpromoted_role_causes_no_switchover() {
+    assert_eq!(calls(&with_reader("resource-stickiness=100").schedule()), [""; 0]);
 }
 
 #[test]
