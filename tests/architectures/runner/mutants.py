@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import ClassVar
 
-from . import listed
+from . import listed, stuck
 from .cluster import Cluster
 from .description import CLUSTERS, Architecture
 from .explorer import Explorer
@@ -234,7 +234,7 @@ class ListTest(unittest.TestCase):
         pages = ("reference/differences.md", "internals/minor-differences.md")
         manual = "".join((docs / page).read_text() for page in pages).replace("| \\* ", "| ")
 
-        rows = {entry.row for entry in listed.read().values()}
+        rows = {entry.row for entry in listed.read().values()} | {one.row for one in stuck.DIFFERENCES}
         self.assertEqual([row for row in sorted(rows) if f"\n| {row} |" not in manual], [])
 
 

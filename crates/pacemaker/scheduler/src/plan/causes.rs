@@ -61,12 +61,14 @@ pub(super) fn drift(
 }
 
 /// Also returns the moves that are live migrations. They interrupt nothing, so no dependent restarts for them.
+/// No dependent of a whole clone restarts for the `futile` steps of its instances either.
 pub(super) fn solve(
     state: &ClusterState,
     placement: &Placement,
     outline: &Outline,
     needs: &[Need<'_>],
     shortfalls: &Solution<Obstacle>,
+    futile: &BTreeSet<Step>,
 ) -> (Solution<Cause>, Migrations) {
     let mut migrations = migrations::possible(state, outline);
     // A resource that cannot start on its target still has to leave its node.
@@ -85,7 +87,9 @@ pub(super) fn solve(
             }
             let parts = resource.as_bundle().map_or(&resource.children, |bundle| &bundle.containers);
             for step in parts.iter().flat_map(|part| Phase::ALL.map(|phase| phase.of(*part))) {
-                rules.all(&[step], step.phase.of(index), Cause::Follows(step));
+                if !futile.contains(&step) {
+                    rules.all(&[step], step.phase.of(index), Cause::Follows(step));
+                }
             }
         }
 
@@ -99,7 +103,9 @@ pub(super) fn solve(
             if !migrations.contains_key(&need.dependent.resource) {
                 let pair = [need.prerequisite.resource, state.config.top(need.dependent.resource)];
                 let is_spared = last_resorts.contains(&pair) && need.dependent.phase == Phase::Start;
-                if !is_spared {
+                let is_futile = matches!(need.scope, Scope::Any)
+                    && need.trigger.is_some_and(|part| futile.contains(&need.prerequisite.phase.of(part)));
+                if !is_spared && !is_futile {
                     add_repetition(state, outline, rules, need);
                 }
             } else if need.bond == Bond::Lasting

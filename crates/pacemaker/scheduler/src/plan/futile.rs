@@ -1,4 +1,4 @@
-//! Finds the stops that only serve a switchover which cannot happen.
+//! Finds the stops that only serve a switchover or a restart which cannot happen.
 //!
 //! If a healthy primary cannot be demoted, no other instance is promoted. Its dependents would stop, and start nowhere.
 //! Those that have failed or are stopped need a plan in which the primary keeps its role.
@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::Score;
 
-use super::needs::Need;
+use super::needs::{Need, Scope};
 use super::{Cause, Obstacle, Outline, Phase, Plan, Solution, Step};
 use crate::placement::{Placement, ScoreReason};
 use crate::{ClusterState, ResourceIdx, Role};
@@ -97,6 +97,37 @@ pub(super) fn stops(
         }
     });
     departures.into_keys().filter_map(|stop| Some((stop, futile.get(stop)?))).collect()
+}
+
+/// The obstructed starts and promotions of instances for which a dependent would restart. Another instance meets its need, so
+/// the restart would happen, and be repeated in every transition.
+pub(super) fn triggers(
+    state: &ClusterState,
+    needs: &[Need<'_>],
+    causes: &Solution<Cause>,
+    obstacles: &Solution<Obstacle>,
+) -> BTreeSet<Step> {
+    let mut triggers = BTreeSet::new();
+    for need in needs.iter().filter(|need| matches!(need.scope, Scope::Any)) {
+        let phase = need.prerequisite.phase;
+        let is_restarted = need.dependent.phase == Phase::Start
+            && causes.has(need.dependent.inverse())
+            && causes.has(need.dependent)
+            && !obstacles.has(need.dependent);
+        let Some(trigger) = need.trigger.filter(|_| is_restarted && phase.raises_role()) else { continue };
+
+        let instances = match state.config.instances(trigger) {
+            [] => std::slice::from_ref(&trigger),
+            instances => instances,
+        };
+        let is_held = |instance: &&ResourceIdx| {
+            let mut ends = state.config.primitives(**instance).map(|part| phase.inverse().of(part));
+            ends.any(|end| causes.has(end) && obstacles.has(end))
+        };
+        let steps = instances.iter().filter(is_held).map(|instance| phase.of(*instance));
+        triggers.extend(steps.filter(|step| causes.has(*step) && obstacles.has(*step)));
+    }
+    triggers
 }
 
 /// Whether nothing but the wish to be with a primary takes a primitive away from its node.

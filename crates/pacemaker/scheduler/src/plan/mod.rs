@@ -7,7 +7,7 @@
 //! 3. Which of those cannot happen yet (`obstacles`)?
 //!
 //! The first two are repeated if an asymmetrical ordering prevents a step that turns out to be needed. The third is repeated
-//! if a switchover cannot happen, so that nothing stops for it (`futile`).
+//! if a switchover cannot happen, and the second if an instance cannot restart, so that nothing stops for them (`futile`).
 
 mod access;
 mod causes;
@@ -166,7 +166,8 @@ pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placeme
     loop {
         let shortfalls = goals::shortfalls(state, placement, &needs, &due, &[]);
         let mut outline = outline(state, constraints, placement, &shortfalls, &mut recheck);
-        let (causes, migrations) = causes::solve(state, placement, &outline, &needs, &shortfalls);
+        let (mut causes, mut migrations) =
+            causes::solve(state, placement, &outline, &needs, &shortfalls, &BTreeSet::new());
 
         // The set only grows, so the loop ends.
         let known = due.len();
@@ -181,6 +182,14 @@ pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placeme
                 // The demotion also awaits these stops, so its new reason could lead in a circle.
                 obstacles.supplement(solve(&outline));
             }
+
+            // The obstacles stay, or the instance could restart below the dependent that has held it.
+            let triggers = futile::triggers(state, &needs, &causes, &obstacles);
+            if !triggers.is_empty() {
+                (causes, migrations) =
+                    causes::solve(state, placement, &outline, &needs, &shortfalls, &triggers);
+            }
+
             let indirect_orderings = indirect::orderings(&needs);
             return Plan { outline, orderings, indirect_orderings, causes, obstacles, migrations, recheck };
         }

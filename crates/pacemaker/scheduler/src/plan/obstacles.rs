@@ -146,13 +146,14 @@ fn is_unconditional(state: &ClusterState, outline: &Outline, step: Step) -> bool
     !step.phase.raises_role() && (is_implied() || outline.forfeits.has(step))
 }
 
-/// The stops that a chain of orderings puts after the stop of an unmanaged or blocked resource. The chain holds even if the
-/// resources in between have no reason to stop.
+/// The stops and demotions that a chain of orderings puts after the stop of an unmanaged or blocked resource. The chain holds
+/// even if the resources in between have no reason to stop.
 fn pinned(state: &ClusterState, outline: &Outline, needs: &[Need<'_>]) -> Solution<Obstacle> {
     Solution::of(state, |rules| {
         for need in needs {
             let Need { dependent, prerequisite: first, scope, .. } = *need;
-            let is_link = [first.phase, dependent.phase] == [Phase::Stop; 2] && matches!(scope, Scope::Any);
+            let is_link =
+                first.phase == Phase::Stop && !dependent.phase.raises_role() && matches!(scope, Scope::Any);
             if !is_link || is_unconditional(state, outline, dependent) {
                 continue;
             }

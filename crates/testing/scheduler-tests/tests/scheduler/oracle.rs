@@ -97,6 +97,11 @@ fn a_scheduler_that_ignores_a_part_of_its_input_fails_on_the_architectures() {
 }
 
 #[test]
+fn a_stuck_resource_holds_at_least_what_it_holds_with_pacemaker() {
+    assert_passes("runner.stuck", &[]);
+}
+
+#[test]
 fn no_reference_architecture_fails_over_worse_than_with_pacemaker() {
     let Program(reference) = Program::pacemaker_3();
     let reference = reference.to_string_lossy();

@@ -344,6 +344,33 @@ fn an_unmanaged_resource_holds_a_whole_chain_of_stops() {
     }
 }
 
+/// As with Pacemaker 3.0.
+#[test]
+fn a_chain_of_stops_holds_a_demotion() {
+    let example = Example::default()
+        .running("vm", "is-managed=false")
+        .running("fs", "")
+        .with_promotable("db", [10, 1000]);
+    let example = example
+        .order_with("vm", "fs", "first-action='stop' then-action='stop' symmetrical='false'")
+        .order_with("fs", "db-clone", "first-action='stop' then-action='demote' symmetrical='false'");
+    assert!(!has(&example.schedule(), "db_demote_0 n1"));
+}
+
+/// `app` holds the failed instance for the blocked `web`. A restart of `job` would be repeated in every transition.
+#[test]
+fn no_dependent_restarts_for_an_instance_that_cannot() {
+    let mut example =
+        Example::default().cloned("db", "").recorded("db", 1, "start=0@1 monitor=1@2").started("db", 2, 0);
+    example = example.running("app", "").running("job", "").primitive("web", "").recorded(
+        "web",
+        1,
+        "start=0@1 stop=1@2",
+    );
+    example = example.order("db-clone", "app").order("app", "web").order("db-clone", "job");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
 /// Pacemaker decides in the same way.
 #[test]
 fn a_dependent_stays_on_an_unmanaged_instance_whose_partner_cannot_leave() {
