@@ -12,6 +12,22 @@ use super::{Phase, Step};
 use crate::requirements::Bond;
 use crate::{ClusterState, ResourceIdx};
 
+/// What the managed primitives take over from their unmanaged prerequisites.
+#[derive(Default)]
+pub(super) struct Inherited<'a> {
+    pub needs: Vec<Need<'a>>,
+    /// The graph needs edges for these, because the resources in between have no actions.
+    pub orderings: BTreeSet<IndirectOrdering>,
+}
+
+/// The mandatory ordering of two steps between which only unmanaged resources lie.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct IndirectOrdering {
+    pub first: Step,
+    pub then: Step,
+    pub is_symmetrical: bool,
+}
+
 /// How a dependent is related to an unmanaged primitive that it needs, directly or through others.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Passage {
@@ -19,12 +35,20 @@ struct Passage {
     step: Step,
     /// The dependent would restart after that step.
     restarts: bool,
-    /// Another instance of a clone on the way would serve the dependent too.
-    has_choice: bool,
+    substitute: Substitute,
 }
 
-/// The needs that the managed primitives take over from their unmanaged prerequisites.
-pub(super) fn needs<'a>(state: &ClusterState, direct: &[Need<'a>]) -> Vec<Need<'a>> {
+/// What could serve the dependent in place of an unmanaged primitive.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Substitute {
+    None,
+    /// Another instance of a clone on the way, which has the same prerequisites.
+    Instance,
+    /// Another of an ordering's alternatives, which has its own.
+    Alternative,
+}
+
+pub(super) fn inherit<'a>(state: &ClusterState, direct: &[Need<'a>]) -> Inherited<'a> {
     let orderings = direct.iter().filter(|need| {
         !matches!(need.bond, Bond::Colocation(_))
             && need.dependent.phase.raises_role()
@@ -38,49 +62,26 @@ pub(super) fn needs<'a>(state: &ClusterState, direct: &[Need<'a>]) -> Vec<Need<'
             of_unmanaged.entry(need.dependent).or_default().push(need);
         }
     }
-    if of_unmanaged.is_empty() {
-        return Vec::new();
+
+    let mut inherited = Inherited::default();
+    if !of_unmanaged.is_empty() {
+        for need in orderings.filter(|need| state.is_controlled(need.dependent.resource)) {
+            follow(state, &of_unmanaged, need, &mut inherited);
+        }
     }
-
-    let of_managed = orderings.filter(|need| state.is_controlled(need.dependent.resource));
-    of_managed.flat_map(|need| inherited(state, &of_unmanaged, need)).collect()
-}
-
-/// The mandatory ordering of two steps between which only unmanaged resources lie.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct IndirectOrdering {
-    pub first: Step,
-    pub then: Step,
-    pub is_symmetrical: bool,
-}
-
-/// The orderings for which the graph needs edges of their own, because the resources in between have no actions.
-pub(super) fn orderings(needs: &[Need<'_>]) -> BTreeSet<IndirectOrdering> {
-    let mut all = BTreeSet::new();
-    for need in needs.iter().filter(|need| need.is_indirect) {
-        let firsts = match need.scope {
-            Scope::AtLeast(..) => need.alternatives().0,
-            Scope::Any | Scope::SameNode(_) => vec![need.prerequisite],
-        };
-        let is_symmetrical = need.bond == Bond::Lasting;
-        all.extend(firsts.into_iter().map(|first| IndirectOrdering {
-            first,
-            then: need.dependent,
-            is_symmetrical,
-        }));
-    }
-    all
+    inherited
 }
 
 /// Follows one need through any number of unmanaged primitives.
-fn inherited<'a>(
+fn follow<'a>(
     state: &ClusterState,
     of_unmanaged: &FastMap<Step, Vec<&Need<'a>>>,
     own: &Need<'a>,
-) -> Vec<Need<'a>> {
-    let mut found = Vec::new();
+    inherited: &mut Inherited<'a>,
+) {
     let mut visited = BTreeSet::new();
-    let mut unvisited = passages(state, own);
+    let mut known = BTreeSet::new();
+    let mut unvisited = passages(state, own, Substitute::None);
 
     while let Some(passage) = unvisited.pop() {
         if !visited.insert(passage) {
@@ -89,7 +90,7 @@ fn inherited<'a>(
 
         for need in of_unmanaged.get(&passage.step).into_iter().flatten() {
             let scope = match need.scope {
-                Scope::SameNode(_) if passage.has_choice => Scope::Any,
+                Scope::SameNode(_) if passage.substitute != Substitute::None => Scope::Any,
                 scope => scope,
             };
             let trigger = need.trigger.filter(|_| passage.restarts);
@@ -101,43 +102,64 @@ fn inherited<'a>(
                 is_indirect: true,
                 ..**need
             };
-            unvisited.extend(
-                passages(state, &next).into_iter().map(|further| Passage {
-                    has_choice: further.has_choice || passage.has_choice,
-                    ..further
-                }),
-            );
+
+            // The parts of a collective repeat the same need.
+            if !known.insert((next.prerequisite, next.alternatives(), trigger, passage.substitute)) {
+                continue;
+            }
+            unvisited.extend(passages(state, &next, passage.substitute));
 
             // The need for a collective covers the orderings among its parts. In a loop, nothing can wait for itself.
             let first = need.prerequisite.resource;
             let is_internal = state.config.top(first) == state.config.top(passage.step.resource)
-                && (passage.has_choice || contains(state, own.prerequisite.resource, first));
+                && (passage.substitute != Substitute::None
+                    || contains(state, own.prerequisite.resource, first));
             if !is_internal && !contains(state, first, own.dependent.resource) {
-                found.push(next);
+                inherited.add(next, passage.substitute);
             }
         }
     }
-    found
+}
+
+impl<'a> Inherited<'a> {
+    fn add(&mut self, need: Need<'a>, substitute: Substitute) {
+        let firsts = match need.scope {
+            Scope::AtLeast(..) => need.alternatives().0,
+            Scope::Any | Scope::SameNode(_) => vec![need.prerequisite],
+        };
+        let is_symmetrical = need.bond == Bond::Lasting;
+        let orderings =
+            firsts.into_iter().map(|first| IndirectOrdering { first, then: need.dependent, is_symmetrical });
+        self.orderings.extend(orderings);
+
+        // The prerequisite of one alternative must not hold back a dependent that another one serves.
+        if substitute != Substitute::Alternative {
+            self.needs.push(need);
+        }
+    }
 }
 
 fn contains(state: &ClusterState, whole: ResourceIdx, part: ResourceIdx) -> bool {
     state.config.lineage(part).any(|one| one == whole)
 }
 
-/// The steps of the unmanaged primitives that satisfy a need.
-fn passages(state: &ClusterState, need: &Need<'_>) -> Vec<Passage> {
+/// The steps of the unmanaged primitives that satisfy a need. A substitute `earlier` on the way replaces them too.
+fn passages(state: &ClusterState, need: &Need<'_>, earlier: Substitute) -> Vec<Passage> {
     let mut all = Vec::new();
     for first in need.alternatives().0 {
-        let has_choice =
-            matches!(need.scope, Scope::AtLeast(..)) || !state.config.instances(first.resource).is_empty();
+        let substitute = earlier.max(match need.scope {
+            Scope::AtLeast(..) => Substitute::Alternative,
+            _ if state.config.instances(first.resource).is_empty() => Substitute::None,
+            _ => Substitute::Instance,
+        });
 
         for part in state.config.primitives(first.resource).filter(|part| !state.is_controlled(*part)) {
             // A promotion is not repeated, so its dependents only wait for the prerequisites.
             let restarts = first.phase == Phase::Start
                 && need.trigger.is_some_and(|trigger| contains(state, trigger, part));
-            all.push(Passage { step: Phase::Start.of(part), restarts, has_choice });
+            all.push(Passage { step: Phase::Start.of(part), restarts, substitute });
             if first.phase == Phase::Promote {
-                all.push(Passage { step: Phase::Promote.of(part), restarts, has_choice });
+                all.push(Passage { step: Phase::Promote.of(part), restarts, substitute });
             }
         }
     }

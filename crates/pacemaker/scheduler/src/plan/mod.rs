@@ -160,7 +160,7 @@ pub struct Plan {
 pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placement) -> Plan {
     let mut recheck = constraints.recheck;
     let orderings = Arc::clone(&placement.orderings);
-    let needs = needs::collect(state, placement);
+    let (needs, indirect_orderings) = needs::collect(state, placement);
 
     let mut due = BTreeSet::new();
     loop {
@@ -190,7 +190,6 @@ pub fn plan(state: &ClusterState, constraints: &Constraints, placement: &Placeme
                     causes::solve(state, placement, &outline, &needs, &shortfalls, &triggers);
             }
 
-            let indirect_orderings = indirect::orderings(&needs);
             return Plan { outline, orderings, indirect_orderings, causes, obstacles, migrations, recheck };
         }
     }

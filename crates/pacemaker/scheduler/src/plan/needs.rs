@@ -1,8 +1,10 @@
 //! Applies the requirements to each primitive on its target node.
 
+use std::collections::BTreeSet;
+
 use cib_model::fast_hash::FastMap;
 
-use super::{OrderingIdx, Phase, Step, indirect};
+use super::{IndirectOrdering, OrderingIdx, Phase, Step, indirect};
 use crate::constraints::Colocation;
 use crate::placement::Placement;
 use crate::requirements::{Bond, Reach, Requirement, performer};
@@ -53,7 +55,11 @@ struct Collector<'a> {
     needs: Vec<Need<'a>>,
 }
 
-pub(super) fn collect<'a>(state: &'a ClusterState, placement: &'a Placement) -> Vec<Need<'a>> {
+/// Also returns the orderings that lead through unmanaged resources.
+pub(super) fn collect<'a>(
+    state: &'a ClusterState,
+    placement: &'a Placement,
+) -> (Vec<Need<'a>>, BTreeSet<IndirectOrdering>) {
     let mut collector = Collector { state, placement, locals: FastMap::default(), needs: Vec::new() };
     for collective in state.config.resources.indices() {
         for &instance in state.config.instances(collective) {
@@ -72,13 +78,13 @@ pub(super) fn collect<'a>(state: &'a ClusterState, placement: &'a Placement) -> 
         }
     }
 
-    let inherited = indirect::needs(state, &collector.needs);
-    collector.needs.extend(inherited);
+    let inherited = indirect::inherit(state, &collector.needs);
+    collector.needs.extend(inherited.needs);
 
     for &primitive in placement.decision_order() {
         collector.add_remote_node(primitive);
     }
-    collector.needs
+    (collector.needs, inherited.orderings)
 }
 
 /// Whether the administrator has taken over the connection to a remote node or a running guest. Its failure then says nothing

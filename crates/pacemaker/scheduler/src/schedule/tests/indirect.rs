@@ -71,3 +71,14 @@ fn a_loop_of_unmanaged_resources_ends() {
     let example = chain(&["daemon", "locks"], "is-managed=false").order("locks", "daemon");
     assert_sequence(&example.schedule(), &RESTARTS);
 }
+
+#[test]
+fn the_missing_prerequisite_of_an_unmanaged_alternative_holds_nothing_back() {
+    let example =
+        Example::default().primitive("fs", "target-role=Stopped").running("daemon", "is-managed=false");
+    let mut example = example.running("spare", "").primitive("export", "").order("fs", "daemon");
+    example.constraints += "<rsc_order id='any'><resource_set id='first' sequential='false' require-all='false'>\
+        <resource_ref id='daemon'/><resource_ref id='spare'/></resource_set>\
+        <resource_set id='then'><resource_ref id='export'/></resource_set></rsc_order>";
+    assert_eq!(calls(&example.schedule()), ["start export n2"]);
+}
