@@ -174,7 +174,9 @@ class InvariantTest(unittest.TestCase):
         self.assertEqual(self.verdict(mutant, name, events), Verdict.UNSAFE)
 
     def test_a_second_copy(self) -> None:
-        mutant = Mutant(MutantTest.intact, r'transition-magic="0:1;(.*)rc-code="1"', r'transition-magic="0:0;\1rc-code="0"')
+        mutant = Mutant(
+            MutantTest.intact, r'transition-magic="0:1;(.*)rc-code="1"', r'transition-magic="0:0;\1rc-code="0"'
+        )
         self.assert_unsafe(mutant, "volume-one-way", "standby n1 + stop fails vg n1")
 
     def test_a_second_promotion(self) -> None:
@@ -215,7 +217,7 @@ class InvariantTest(unittest.TestCase):
         self.assertEqual(self.verdict(intact, *case, reference), Verdict.SKIPPED)
 
         fencing = Mutant(intact, 'name="monitor"', 'name="monitor" on-fail="fence"')
-        case = ("drbd-web", "kill vip n1 + start crashes vip n1")
+        case = ("drbd-web", "kill vip n1 + start crashes fs n2")
         self.assertEqual(self.verdict(fencing, *case), Verdict.UNSAFE)
 
 
