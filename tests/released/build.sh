@@ -22,21 +22,9 @@ fi
 
 work=$cache/source
 rm -rf "$work"
-mkdir -p "$work/target/debug/deps"
+mkdir -p "$work"
 
-# Most dependencies are compiled already. They are copied, because in a shared directory the crates of the release would
-# replace those of the checkout.
-if [ -d "$target/debug/deps" ]; then
-    (
-        flock 8
-        cd "$target/debug"
-        cp -a .fingerprint build "$work/target/debug"
-        cp -a deps/lib* deps/*.d "$work/target/debug/deps"
-    ) 8>>"$target/debug/.cargo-lock"
-fi
-
-# With --touch the sources are newer than the copies, so Cargo reuses no crate of the checkout.
-git -C "$repository" archive "$commit" | tar --extract --touch --directory "$work"
+git -C "$repository" archive "$commit" | tar --extract --directory "$work"
 cd "$work"
 # A build script would take the variables of a calling Cargo for a change.
 for name in $(env | grep -oE '^CARGO_(PKG|MANIFEST)_\w+'); do

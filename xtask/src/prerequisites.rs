@@ -65,7 +65,7 @@ const FOR_TESTS: &[&str] = &[
 const UNPACKED: &str = "openssh-server";
 
 /// The major version of Node.js that the packages in `tests/tools` need.
-const OLDEST_NODE: u32 = 20;
+const OLDEST_NODE: u32 = 26;
 
 /// Further packages for `--full`: to build and test Relevo's packages, for the fuzzer, for bundles, and for arm64.
 /// The test with Enterprise Linux's C library also needs micromamba, which Debian 12 does not have.

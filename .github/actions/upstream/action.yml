@@ -5,7 +5,7 @@ runs:
   steps:
     - uses: actions/setup-node@v4
       with:
-        node-version: 22
+        node-version: 26
     - shell: bash
       run: |
         git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -87,7 +87,7 @@ pub(crate) fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64,
     if let Some(ago) = ago.filter(|_| text.ends_with(|last: char| last.is_ascii_alphabetic())) {
         return Ok(now.as_millisecond().saturating_sub(i64::try_from(ago).unwrap_or(i64::MAX)));
     }
-    let local = text.parse::<DateTime>().ok().and_then(|date| date.to_zoned(zone.clone()).ok());
+    let local = text.parse::<DateTime>().ok().and_then(|date| date.to_zoned_datetime(zone.clone()).ok());
     local.map(|found| found.timestamp().as_millisecond()).ok_or_else(|| {
         format!("'{text}' is not a valid time; use '2h', '3d', '2026-12-24' or '2026-12-24 18:00'")
     })
@@ -164,7 +164,7 @@ fn line(entry: &Entry, text: &str) -> String {
 
 /// Formats a Unix time in ms as local time.
 pub(crate) fn time(at_ms: i64) -> String {
-    let at = Timestamp::from_millisecond(at_ms).unwrap_or_default().to_zoned(TimeZone::system());
+    let at = Timestamp::from_millisecond(at_ms).unwrap_or_default().to_zoned_datetime(TimeZone::system());
     at.strftime("%Y-%m-%d %H:%M:%S%.3f").to_string()
 }
 

@@ -211,9 +211,18 @@ impl Signer for PssSigner {
     }
 }
 
+/// The cryptography of all TLS connections.
+#[expect(
+    deprecated,
+    reason = "ring has no post-quantum key exchange, which upstream's pcsd does not require"
+)]
+pub fn provider() -> rustls::crypto::CryptoProvider {
+    ring::default_provider()
+}
+
 /// The handshake signatures that a client verifies: those of `ring`, and the two of this file.
 pub static VERIFIERS: LazyLock<WebPkiSupportedAlgorithms> = LazyLock::new(|| {
-    let known = ring::default_provider().signature_verification_algorithms;
+    let known = provider().signature_verification_algorithms;
     let own: [(SignatureScheme, &[&dyn SignatureVerificationAlgorithm]); 2] =
         [(ECDSA_P521, &[&P521Verifier]), (RSA_PSS_PSS_SHA256, &[&PssVerifier])];
     WebPkiSupportedAlgorithms { mapping: [known.mapping, &own].concat().leak(), ..known }

@@ -215,7 +215,7 @@ impl Connection {
 
 /// Nodes have self-signed certificates. A host proves its identity by accepting the token that it issued.
 static CONNECTOR: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(keys::provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let config =
         config?.dangerous().with_custom_certificate_verifier(Arc::new(AnyCertificate)).with_no_client_auth();

@@ -1,6 +1,6 @@
 //! The buttons that lead from a remedy to its form or view.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::{Code, Finding};
 use status::Remedy;
 
@@ -15,14 +15,14 @@ use crate::language::say;
 use crate::{Filter, View, Viewer};
 
 /// The button for a remedy. Its command is shown instead if it needs a shell, or the viewer lacks the permission.
-pub fn fix(viewer: &Viewer, view: &View, next: &Remedy) -> Markup {
-    match button(viewer, view, next).filter(|button| !button.0.is_empty()) {
+pub fn fix(viewer: &Viewer, view: &View, next: &Remedy) -> Html {
+    match button(viewer, view, next).filter(|button| !crate::components::is_blank(button)) {
         Some(button) => button,
         None => html! { small { (remedy(viewer.language, next)) } },
     }
 }
 
-fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
+fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Html> {
     use Remedy as R;
     let l = viewer.language;
     let on = |action, object| act_on(viewer, view, action, object);
@@ -120,7 +120,7 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
 }
 
 /// The confirmation of a fencing can destroy data, so its button is folded away behind its condition.
-fn confirmation(viewer: &Viewer, view: &View, node: &str) -> Markup {
+fn confirmation(viewer: &Viewer, view: &View, node: &str) -> Html {
     let l = viewer.language;
     html! {
         details.last-resort {
@@ -132,7 +132,7 @@ fn confirmation(viewer: &Viewer, view: &View, node: &str) -> Markup {
 }
 
 /// What the viewer can do about a finding.
-pub fn remedies(viewer: &Viewer, view: &View, finding: &Finding) -> Markup {
+pub fn remedies(viewer: &Viewer, view: &View, finding: &Finding) -> Html {
     let l = viewer.language;
     html! {
         @if finding.code == Code::Protection && matches!(finding.remedy, Some(Remedy::ListFenceAgents | Remedy::Protect)) {

@@ -2,7 +2,7 @@
 
 use base::Role;
 use base::iso8601::Zone;
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::history::Severity;
 use snapshot::{Check, CheckState, Place, Resource};
 use status::Remedy;
@@ -13,27 +13,32 @@ use crate::phrases::{self, Tone};
 use crate::translate::{self, Translate};
 use crate::{Filter, Language, View, Viewer};
 
+/// Whether a fragment has no content, as when the viewer may use none of its buttons.
+pub fn is_blank(fragment: &Html) -> bool {
+    fragment.clone().into_string().is_empty()
+}
+
 /// A label with the colour and symbol of a state.
-pub fn pill(tone: Tone, text: &str) -> Markup {
+pub fn pill(tone: Tone, text: &str) -> Html {
     html! { span class={ "pill " (tone.class()) } { (text) } }
 }
 
-pub fn warning(l: Language, text: &str) -> Markup {
+pub fn warning(l: Language, text: &str) -> Html {
     html! { p.caution { strong { (l.say("Warning: ", "Aviso: ")) } (text) } }
 }
 
-pub fn state_of(l: Language, resource: &Resource) -> Markup {
+pub fn state_of(l: Language, resource: &Resource) -> Html {
     let (tone, text) = phrases::overall_state(l, resource);
     pill(tone, text)
 }
 
-pub fn problem(l: Language, problem: &snapshot::health::Problem) -> Markup {
+pub fn problem(l: Language, problem: &snapshot::health::Problem) -> Html {
     let (tone, level) = phrases::health(l, problem.level);
     html! { div { (pill(tone, level)) " " (problem.text(l)) } }
 }
 
 /// The checks of virtual IPs on a node, with their results.
-pub fn checks<'a>(l: Language, checks: impl IntoIterator<Item = &'a Check>) -> Markup {
+pub fn checks<'a>(l: Language, checks: impl IntoIterator<Item = &'a Check>) -> Html {
     html! {
         ul.checks { @for check in checks {
             @let tone = match check.state {
@@ -48,7 +53,7 @@ pub fn checks<'a>(l: Language, checks: impl IntoIterator<Item = &'a Check>) -> M
 }
 
 /// Like [`state_of`]. A fence device can be started and still fail to fence.
-pub fn state_in(l: Language, snapshot: &snapshot::Snapshot, resource: &Resource) -> Markup {
+pub fn state_in(l: Language, snapshot: &snapshot::Snapshot, resource: &Resource) -> Html {
     if snapshot.is_failing_device(&resource.id) {
         pill(Tone::Bad, l.say("Failing", "Fallando"))
     } else {
@@ -57,7 +62,7 @@ pub fn state_in(l: Language, snapshot: &snapshot::Snapshot, resource: &Resource)
 }
 
 /// The last lines that a failed agent wrote, and where to find more.
-pub fn agent_errors(viewer: &Viewer, resource: &str, node: &str, lines: &[String]) -> Markup {
+pub fn agent_errors(viewer: &Viewer, resource: &str, node: &str, lines: &[String]) -> Html {
     let text = say!(viewer.language, "See the log on {node}", "Consulte el registro de {node}");
     html! {
         @if !lines.is_empty() { pre.output { (lines.join("\n")) } }
@@ -66,12 +71,12 @@ pub fn agent_errors(viewer: &Viewer, resource: &str, node: &str, lines: &[String
 }
 
 /// The button that opens the form of an action; empty if the viewer lacks the permission.
-pub fn act(viewer: &Viewer, view: &View, action: &Action, fields: &[(&Field, &str)]) -> Markup {
+pub fn act(viewer: &Viewer, view: &View, action: &Action, fields: &[(&Field, &str)]) -> Html {
     act_named(viewer, view, action, fields, action.title(viewer.language))
 }
 
 /// Like [`act`], for an action that needs only its object.
-pub fn act_on(viewer: &Viewer, view: &View, action: &Action, object: &str) -> Markup {
+pub fn act_on(viewer: &Viewer, view: &View, action: &Action, object: &str) -> Html {
     act(viewer, view, action, action.about.map(|field| (field, object)).as_slice())
 }
 
@@ -82,7 +87,7 @@ pub fn act_named(
     action: &Action,
     fields: &[(&Field, &str)],
     text: &str,
-) -> Markup {
+) -> Html {
     if !viewer.rights.permit(action) {
         return html! {};
     }
@@ -96,25 +101,25 @@ pub fn act_named(
 }
 
 /// A drop-down menu with a line between its sections; empty if they are.
-pub fn menu(title: &str, sections: &[Markup]) -> Markup {
+pub fn menu(title: &str, sections: &[Html]) -> Html {
     drop_down(html! { summary.a { (title) } }, sections)
 }
 
 /// The menu at the end of the row of an object.
-pub fn row_menu(l: Language, object: &str, sections: &[Markup]) -> Markup {
+pub fn row_menu(l: Language, object: &str, sections: &[Html]) -> Html {
     drop_down(
         html! { summary.dots aria-label=(say!(l, "Actions: {object}", "Acciones: {object}")) { "⋮" } },
         sections,
     )
 }
 
-fn drop_down(summary: Markup, sections: &[Markup]) -> Markup {
-    let sections: Vec<_> = sections.iter().filter(|section| !section.0.is_empty()).collect();
+fn drop_down(summary: Html, sections: &[Html]) -> Html {
+    let sections: Vec<_> = sections.iter().filter(|section| !is_blank(section)).collect();
     html! { @if !sections.is_empty() { details.more { (summary) div.menu { @for section in sections { div { (section) } } } } } }
 }
 
 /// A list whose rows are folded after the first few.
-pub fn folded_rows(l: Language, rows: &[Markup]) -> Markup {
+pub fn folded_rows(l: Language, rows: &[Html]) -> Html {
     const UNFOLDED_MAX: usize = 10;
     let (first, rest) = rows.split_at(rows.len().min(UNFOLDED_MAX));
     let more = rest.len();
@@ -124,16 +129,16 @@ pub fn folded_rows(l: Language, rows: &[Markup]) -> Markup {
     }
 }
 
-pub fn link(view: &View, text: &str) -> Markup {
+pub fn link(view: &View, text: &str) -> Html {
     html! { a href=(view.address()) { (text) } }
 }
 
-pub fn resource_link(id: &str) -> Markup {
+pub fn resource_link(id: &str) -> Html {
     link(&View::Resource(id.into()), id)
 }
 
 /// The views that share an entry of the main navigation.
-pub fn tabs(viewer: &Viewer, view: &View) -> Markup {
+pub fn tabs(viewer: &Viewer, view: &View) -> Html {
     let (l, all) = (viewer.language, Filter::default);
     let tabs = match view.navigation_entry() {
         View::Resources(_) => {
@@ -177,7 +182,7 @@ pub fn tabs(viewer: &Viewer, view: &View) -> Markup {
 }
 
 /// The search field of a list, followed by other controls. The script applies it while the user types.
-pub fn filter_form(l: Language, view: &View, filter: &Filter, controls: Markup) -> Markup {
+pub fn filter_form(l: Language, view: &View, filter: &Filter, controls: Html) -> Html {
     let search = l.say("Search", "Buscar");
     html! {
         form.filter role="search" action=(view.action()) data-live[!matches!(view, View::Log(..))] {
@@ -189,7 +194,7 @@ pub fn filter_form(l: Language, view: &View, filter: &Filter, controls: Markup) 
 }
 
 /// A list of values and their labels.
-pub fn select(name: &str, label: &str, selected: &str, options: &[(&str, &str)]) -> Markup {
+pub fn select(name: &str, label: &str, selected: &str, options: &[(&str, &str)]) -> Html {
     html! {
         select name=(name) aria-label=(label) {
             @for (value, text) in options { option value=(value) selected[*value == selected] { (text) } }
@@ -197,19 +202,19 @@ pub fn select(name: &str, label: &str, selected: &str, options: &[(&str, &str)])
     }
 }
 
-pub fn node_select(l: Language, filter: &Filter, nodes: &[snapshot::Node]) -> Markup {
+pub fn node_select(l: Language, filter: &Filter, nodes: &[snapshot::Node]) -> Html {
     let names = nodes.iter().map(|node| (node.name.as_str(), node.name.as_str()));
     let options: Vec<_> = [("", l.say("All nodes", "Todos los nodos"))].into_iter().chain(names).collect();
     select("on", l.say("Node", "Nodo"), &filter.node, &options)
 }
 
 /// How many items a filter has left. A screen reader announces changes.
-pub fn match_count(l: Language, shown: usize, all: usize) -> Markup {
+pub fn match_count(l: Language, shown: usize, all: usize) -> Html {
     html! { small role="status" { (say!(l, "{shown} of {all}", "{shown} de {all}")) } }
 }
 
 /// Links to the neighbouring pages of a list.
-pub fn pager(l: Language, filter: &Filter, pages: usize, view: fn(Filter) -> View) -> Markup {
+pub fn pager(l: Language, filter: &Filter, pages: usize, view: fn(Filter) -> View) -> Html {
     let to = |page| view(Filter { page, ..filter.clone() }).address();
     let number = filter.page + 1;
     html! {
@@ -234,12 +239,12 @@ pub fn zoned_time(zone: Zone, at_s: i64) -> String {
     format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}")
 }
 
-pub fn time(viewer: &Viewer, at_s: i64) -> Markup {
+pub fn time(viewer: &Viewer, at_s: i64) -> Html {
     html! { time { (time_text(viewer, at_s)) } }
 }
 
 /// A command that can be copied, followed by its note.
-pub fn remedy(l: Language, remedy: &Remedy) -> Markup {
+pub fn remedy(l: Language, remedy: &Remedy) -> Html {
     if let Remedy::Manual(advice) = remedy {
         return html! { (advice.text(l)) };
     }
@@ -247,7 +252,7 @@ pub fn remedy(l: Language, remedy: &Remedy) -> Markup {
 }
 
 /// The nodes on which a resource runs, grouped by role.
-pub fn places(l: Language, resource: &Resource) -> Markup {
+pub fn places(l: Language, resource: &Resource) -> Html {
     let places = &resource.places;
     html! {
         @for role in [Role::Started, Role::Promoted, Role::Unpromoted] {
@@ -267,7 +272,7 @@ pub fn places(l: Language, resource: &Resource) -> Markup {
 }
 
 /// A list of names and values.
-pub fn pairs(title: &str, pairs: &[(String, String)]) -> Markup {
+pub fn pairs(title: &str, pairs: &[(String, String)]) -> Html {
     html! {
         @if !pairs.is_empty() {
             h2.sub { (title) }
@@ -284,7 +289,7 @@ pub fn masked(name: &str, value: &str) -> String {
 const DURATION_MIN_MS: i64 = 10;
 
 /// Events as a list, each with its date and severity.
-pub fn event_list(viewer: &Viewer, events: &[&snapshot::Event]) -> Markup {
+pub fn event_list(viewer: &Viewer, events: &[&snapshot::Event]) -> Html {
     let l = viewer.language;
     html! {
         ol.events {
@@ -308,7 +313,7 @@ pub fn event_list(viewer: &Viewer, events: &[&snapshot::Event]) -> Markup {
 }
 
 /// The latest of these events, with a link to the rest.
-pub fn recent_events(viewer: &Viewer, events: &[&snapshot::Event], limit: usize, rest: Filter) -> Markup {
+pub fn recent_events(viewer: &Viewer, events: &[&snapshot::Event], limit: usize, rest: Filter) -> Html {
     let l = viewer.language;
     html! {
         section.panel {

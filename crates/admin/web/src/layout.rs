@@ -1,6 +1,6 @@
 //! The page around a view: head, navigation, summary, and the form of an action.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use snapshot::{Code, Snapshot};
 
 use crate::components::{act_on, pill, warning};
@@ -12,7 +12,7 @@ use crate::{
 
 /// With `is_waiting`, the page reloads itself if JavaScript is disabled. Style and script are inline, so that the first
 /// paint needs no further request.
-fn head(title: &str, is_waiting: bool) -> Markup {
+fn head(title: &str, is_waiting: bool) -> Html {
     html! {
         head {
             meta charset="utf-8";
@@ -21,7 +21,7 @@ fn head(title: &str, is_waiting: bool) -> Markup {
             @if is_waiting { noscript { meta http-equiv="refresh" content="3"; } }
             title { (title) " · Relevo" }
             link rel="icon" href={ "/assets/icon.svg" };
-            style { (PreEscaped(STYLE)) }
+            style { (Html::from_already_escaped_const(STYLE)) }
         }
     }
 }
@@ -55,7 +55,7 @@ pub fn document(
             body data-at=(view.address()) {
                 a.skip href="#content" { (l.say("Skip to content", "Ir al contenido")) }
                 div #live { (content(state, view, viewer, sheet, flash)) }
-                script { (PreEscaped(SCRIPT)) }
+                script { (Html::from_already_escaped_const(SCRIPT)) }
             }
         }
     };
@@ -78,7 +78,7 @@ fn content(
     viewer: &Viewer,
     sheet: Option<Sheet<'_>>,
     flash: Option<&Flash>,
-) -> Markup {
+) -> Html {
     let snapshot = match state {
         ClusterState::Running(running) => Some(&running.snapshot),
         _ => None,
@@ -103,7 +103,7 @@ fn content(
     }
 }
 
-fn outcome(flash: &Flash, view: &View, viewer: &Viewer) -> Markup {
+fn outcome(flash: &Flash, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let tone = if flash.is_good { Tone::Good } else { Tone::Bad };
     html! {
@@ -125,7 +125,7 @@ fn outcome(flash: &Flash, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
+fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let navigation_entry = view.navigation_entry();
     let entries = [
@@ -179,7 +179,7 @@ fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
 }
 
 /// The state of the quorum, the nodes and fencing, for the pages that do not list the problems.
-fn summary(l: Language, snapshot: &Snapshot) -> Markup {
+fn summary(l: Language, snapshot: &Snapshot) -> Html {
     let nodes = || snapshot.nodes.iter().filter(|node| node.bundle.is_none());
     let (nodes, offline) = (nodes().count(), nodes().filter(|node| !node.state.is_there()).count());
     html! {
@@ -210,7 +210,7 @@ pub fn login(l: Language, note: &str) -> String {
                         button.a.p { (l.say("Log in", "Iniciar sesión")) }
                     }
                 }
-                script { (PreEscaped(SCRIPT)) }
+                script { (Html::from_already_escaped_const(SCRIPT)) }
             }
         }
     };

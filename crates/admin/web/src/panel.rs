@@ -5,7 +5,7 @@ mod fields;
 mod parameters;
 mod receipt;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use operations::{Operation, Preview};
 use snapshot::Snapshot;
 
@@ -314,7 +314,7 @@ impl Panel {
     }
 }
 
-fn choice(name: &str, given: &str, options: &[(&str, String)]) -> Markup {
+fn choice(name: &str, given: &str, options: &[(&str, String)]) -> Html {
     html! {
         select name=(name) {
             @for (value, text) in options { option value=(value) selected[*value == given] { (text) } }
@@ -322,7 +322,7 @@ fn choice(name: &str, given: &str, options: &[(&str, String)]) -> Markup {
     }
 }
 
-fn password(l: Language) -> Markup {
+fn password(l: Language) -> Html {
     html! {
         label {
             span { (l.say("Password of hacluster on the nodes", "Contraseña de hacluster en los nodos")) }
@@ -332,7 +332,7 @@ fn password(l: Language) -> Markup {
 }
 
 /// The form of an action that logs in to the nodes, as a part of a page. Such an action has no preview.
-pub(crate) fn embedded(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
+pub(crate) fn embedded(panel: &Panel, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let action = panel.action;
     html! {
@@ -348,7 +348,7 @@ pub(crate) fn embedded(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
 }
 
 /// The form with its preview.
-pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Snapshot>) -> Markup {
+pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Snapshot>) -> Html {
     let l = viewer.language;
     let action = panel.action;
     let is_chosen = |slot: &Slot| {
@@ -434,7 +434,7 @@ fn outdated(l: Language, reason: &Outdated) -> String {
     }
 }
 
-fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
+fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Html {
     let (l, about) = (viewer.language, panel.about());
     html! {
         @match &panel.stage {

@@ -1,6 +1,6 @@
 //! The permissions in `pcs_settings.conf`: their list, and the form that changes one entry.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use privileges::{Permission, Privilege};
 
 use crate::components::tabs;
@@ -183,7 +183,7 @@ fn meanings(l: Language, rights: &[Permission]) -> String {
     l.list(&rights.iter().map(|right| meaning(l, *right)).collect::<Vec<_>>())
 }
 
-pub(crate) fn list(viewer: &Viewer) -> Markup {
+pub(crate) fn list(viewer: &Viewer) -> Html {
     let l = viewer.language;
     let to = |permit: &Permit| View::Permissions.with(&[("type", permit.kind()), ("name", &permit.name)]);
     html! {
@@ -219,7 +219,7 @@ pub(crate) fn list(viewer: &Viewer) -> Markup {
 }
 
 /// The permissions that are in effect, and the groups from which they come.
-fn row(l: Language, permit: &Permit, permits: &[Permit]) -> Markup {
+fn row(l: Language, permit: &Permit, permits: &[Permit]) -> Html {
     let effective = permit.effective(permits);
     html! {
         span {
@@ -233,7 +233,7 @@ fn row(l: Language, permit: &Permit, permits: &[Permit]) -> Markup {
 }
 
 /// Offers to reduce each entry that overrides the one in the form.
-fn reduction_offers(draft: &Draft, viewer: &Viewer) -> Markup {
+fn reduction_offers(draft: &Draft, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let label = |group: &Permit| {
         let (extra, name) = (names(&only(&group.granted(), &draft.permit.granted())), &group.name);
@@ -254,7 +254,7 @@ fn reduction_offers(draft: &Draft, viewer: &Viewer) -> Markup {
 }
 
 /// How the effective permissions of a user or group change.
-fn effects(l: Language, new: &Permit, before: &[Permit], after: &[Permit]) -> Markup {
+fn effects(l: Language, new: &Permit, before: &[Permit], after: &[Permit]) -> Html {
     let stored = before.iter().find(|permit| permit.is_same(new));
     let old = Permit { allow: stored.map(|permit| permit.allow.clone()).unwrap_or_default(), ..new.clone() };
     let (had, has) = (old.effective(before), new.effective(after));
@@ -291,7 +291,7 @@ fn effects(l: Language, new: &Permit, before: &[Permit], after: &[Permit]) -> Ma
 }
 
 /// The form with a preview of the change.
-pub(crate) fn render(draft: &Draft, viewer: &Viewer) -> Markup {
+pub(crate) fn render(draft: &Draft, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let permit = &draft.permit;
     let title = l.say("Permissions", "Permisos");
@@ -333,7 +333,7 @@ pub(crate) fn render(draft: &Draft, viewer: &Viewer) -> Markup {
     }
 }
 
-fn outcome(draft: &Draft, viewer: &Viewer) -> Markup {
+fn outcome(draft: &Draft, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let (before, after) = (&*viewer.permits, draft.applied_to(&viewer.permits));
     html! {

@@ -25,7 +25,7 @@ mod timeline;
 mod virtual_ip;
 mod watchdogs;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::Snapshot;
 use status::protection::Verdict;
 
@@ -34,10 +34,10 @@ use crate::{ClusterState, Details, View, Viewer, permits};
 pub(crate) use fencing::{disable_fencing, fencing_setup};
 pub(crate) use job::notices;
 
-pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
+pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Html {
     use ClusterState::Running;
     if let Details::Rendered(html) = &viewer.details {
-        return maud::PreEscaped(html.clone());
+        return Html::from_already_escaped(html.clone());
     }
 
     match (view, state) {
@@ -84,7 +84,7 @@ pub(crate) fn is_fencing_failing(snapshot: &Snapshot) -> bool {
 }
 
 /// The page for an object that does not exist.
-fn missing(viewer: &Viewer, what: &str, back: &View) -> Markup {
+fn missing(viewer: &Viewer, what: &str, back: &View) -> Html {
     let l = viewer.language;
     html! {
         h1 { (what) }
@@ -94,7 +94,7 @@ fn missing(viewer: &Viewer, what: &str, back: &View) -> Markup {
 }
 
 /// Explains why a view lacks its [`Details`].
-fn unavailable(viewer: &Viewer) -> Markup {
+fn unavailable(viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         section.panel {

@@ -41,8 +41,8 @@ pub fn utc_offset_s(at_s: i64) -> i32 {
 }
 
 /// The wall clock in the local time zone.
-pub fn local_now() -> jiff::Zoned {
-    jiff::Timestamp::now().to_zoned(zone().clone())
+pub fn local_now() -> jiff::ZonedDateTime {
+    jiff::Timestamp::now().to_zoned_datetime(zone().clone())
 }
 
 /// The local time zone, determined once per process as tzset(3) does: `TZ`, else `/etc/localtime`. jiff would first scan all

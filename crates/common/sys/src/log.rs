@@ -158,7 +158,7 @@ impl Queue {
 
     fn run(&self, job: impl FnOnce(&mut Destinations) + Send + 'static) -> bool {
         let reserve = |count| (count < QUEUED_MAX).then_some(count + 1);
-        self.queued.fetch_update(Relaxed, Relaxed, reserve).is_ok() && self.jobs.send(Box::new(job)).is_ok()
+        self.queued.try_update(Relaxed, Relaxed, reserve).is_ok() && self.jobs.send(Box::new(job)).is_ok()
     }
 }
 

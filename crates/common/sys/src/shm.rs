@@ -356,7 +356,7 @@ impl Semaphore<'_> {
     fn take(&self, amount: u64) -> bool {
         let update =
             |state: u64| if state & VALUE_MASK == 0 { None } else { Some(state.wrapping_sub(amount)) };
-        self.state.fetch_update(Ordering::Acquire, Ordering::Relaxed, update).is_ok()
+        self.state.try_update(Ordering::Acquire, Ordering::Relaxed, update).is_ok()
     }
 
     fn futex_word(&self) -> *const u32 {

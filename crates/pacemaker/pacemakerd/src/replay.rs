@@ -141,7 +141,7 @@ fn print_difference(out: &mut impl Write, head: &str, difference: &Difference) -
 fn time(now: Now, utc_offset_s: i32) -> String {
     let zone = Offset::from_seconds(utc_offset_s).map_or(TimeZone::UTC, TimeZone::fixed);
     let at = Timestamp::new(now.wall_s, i32::try_from(now.wall_ns).unwrap_or(0)).unwrap_or_default();
-    at.to_zoned(zone).strftime("%b %d %H:%M:%S%.3f").to_string()
+    at.to_zoned_datetime(zone).strftime("%b %d %H:%M:%S%.3f").to_string()
 }
 
 #[cfg(test)]

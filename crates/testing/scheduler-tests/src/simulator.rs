@@ -155,9 +155,9 @@ impl Simulator for Program {
 
 fn target() -> PathBuf {
     let program = std::env::current_exe().unwrap_or_default();
-    // Test programs are in `deps`, one level below other programs.
-    let mut directories = program.ancestors().skip(1).skip_while(|directory| directory.ends_with("deps"));
-    directories.nth(1).unwrap_or(&program).to_path_buf()
+    // Test programs are in `PROFILE/build/CRATE/HASH/out`, and other programs in `PROFILE`.
+    let is_test = program.parent().is_some_and(|directory| directory.ends_with("out"));
+    program.ancestors().nth(if is_test { 6 } else { 2 }).unwrap_or(&program).to_path_buf()
 }
 
 /// Converts a CIB to a form that means the same to every Pacemaker 3.0, and turns validation off because it would take most

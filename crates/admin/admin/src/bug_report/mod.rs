@@ -189,7 +189,7 @@ impl Drop for Staging {
 
 fn local_time(at_s: i64) -> String {
     let at = jiff::Timestamp::from_second(at_s).unwrap_or_default();
-    at.to_zoned(sys::clock::zone().clone()).strftime("%F %T").to_string()
+    at.to_zoned_datetime(sys::clock::zone().clone()).strftime("%F %T").to_string()
 }
 
 /// Summarises the findings of all nodes.

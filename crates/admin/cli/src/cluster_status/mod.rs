@@ -119,7 +119,10 @@ fn frame(height: usize) -> Vec<String> {
 
     let end = if lines.len() > room { "..." } else { "" };
     lines.truncate(room);
-    lines.extend([end.into(), jiff::Zoned::now().strftime("Updated at %T. Ctrl-C quits.").to_string()]);
+    lines.extend([
+        end.into(),
+        jiff::ZonedDateTime::now().strftime("Updated at %T. Ctrl-C quits.").to_string(),
+    ]);
     lines
 }
 

@@ -176,7 +176,7 @@ fn is_remote_shell(program: &str) -> bool {
     read.is_ok() && (start.starts_with(b"#!") || start == *b"\x7fELF")
 }
 
-fn contents(shell: &Shell, options: &Parsed, now: &jiff::Zoned) -> Result<Contents, Error> {
+fn contents(shell: &Shell, options: &Parsed, now: &jiff::ZonedDateTime) -> Result<Contents, Error> {
     let seconds = |text: &str| {
         let found = time::crmsh_age(text, now).or_else(|| time::parse(text, now));
         found.map(jiff::Timestamp::as_second).ok_or_else(|| ReportError::BadTime(text.into()))

@@ -62,7 +62,7 @@ fn ticket(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
             let time = seconds
                 .filter(|seconds| *seconds >= 0)
                 .and_then(|seconds| jiff::Timestamp::from_second(seconds).ok());
-            say(&match time.map(|time| time.to_zoned(sys::clock::zone().clone())) {
+            say(&match time.map(|time| time.to_zoned_datetime(sys::clock::zone().clone())) {
                 Some(time) => {
                     format!("ticket {ticket} last time granted on {}", time.strftime("%a %b %e %H:%M:%S %Y"))
                 }

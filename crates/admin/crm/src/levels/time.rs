@@ -2,7 +2,7 @@
 
 use jiff::civil::{Date, Time};
 use jiff::tz::{Offset, TimeZone};
-use jiff::{Span, Timestamp, Zoned};
+use jiff::{Span, Timestamp, ZonedDateTime};
 
 const MONTHS: [&str; 12] = [
     "january",
@@ -21,7 +21,7 @@ const MONTHS: [&str; 12] = [
 const WEEKDAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
 
 /// An age in the units of `crm report`, in which `1m` is 30 days and `1M` a minute.
-pub(super) fn crmsh_age(text: &str, now: &Zoned) -> Option<Timestamp> {
+pub(super) fn crmsh_age(text: &str, now: &ZonedDateTime) -> Option<Timestamp> {
     let text = text.strip_prefix('-').unwrap_or(text);
     let (count, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
     let minutes = match unit {
@@ -37,14 +37,14 @@ pub(super) fn crmsh_age(text: &str, now: &Zoned) -> Option<Timestamp> {
 }
 
 /// Parses a date, a time of today, both, or an age such as `2h`.
-pub(super) fn parse(text: &str, now: &Zoned) -> Option<Timestamp> {
+pub(super) fn parse(text: &str, now: &ZonedDateTime) -> Option<Timestamp> {
     let age = || {
         now.checked_sub(text.trim_start_matches('-').to_ascii_lowercase().parse::<Span>().ok()?.abs()).ok()
     };
     text.parse().ok().or_else(|| date_and_time(text, now).or_else(age).map(|time| time.timestamp()))
 }
 
-fn date_and_time(text: &str, now: &Zoned) -> Option<Zoned> {
+fn date_and_time(text: &str, now: &ZonedDateTime) -> Option<ZonedDateTime> {
     let mut text = text.to_ascii_lowercase().replace(" am", "am").replace(" pm", "pm");
     // The T of ISO 8601 stands between two digits.
     let is_separator = |part: &[u8]| part[0].is_ascii_digit() && part[1] == b't' && part[2].is_ascii_digit();
@@ -62,7 +62,7 @@ fn date_and_time(text: &str, now: &Zoned) -> Option<Zoned> {
         }
     }
     let date = if fields.is_empty() { time.and(Some(now.date()))? } else { date(&fields, now)? };
-    date.to_datetime(time.unwrap_or_default()).to_zoned(zone).ok()
+    date.to_datetime(time.unwrap_or_default()).to_zoned_datetime(zone).ok()
 }
 
 /// The position of the name that a word of at least three letters begins.
@@ -71,7 +71,7 @@ fn position(names: &[&str], word: &str) -> Option<usize> {
 }
 
 /// `UTC`, an offset such as `+01:00`, or the abbreviation of the local zone as `date` prints it.
-fn time_zone(word: &str, now: &Zoned) -> Option<TimeZone> {
+fn time_zone(word: &str, now: &ZonedDateTime) -> Option<TimeZone> {
     if matches!(word, "utc" | "gmt" | "z") {
         return Some(TimeZone::UTC);
     } else if word.eq_ignore_ascii_case(now.time_zone().to_offset_info(now.timestamp()).abbreviation()) {
@@ -102,7 +102,7 @@ fn time_of_day(word: &str) -> Option<Time> {
 }
 
 /// As in dateutil, the month precedes the day unless it has a name or cannot be a month, and the year is this one by default.
-fn date(fields: &[&str], now: &Zoned) -> Option<Date> {
+fn date(fields: &[&str], now: &ZonedDateTime) -> Option<Date> {
     if let [compact] = fields {
         return Some(compact).filter(|compact| compact.len() == 8)?.parse().ok();
     }
@@ -132,7 +132,7 @@ mod tests {
     /// The texts are from the help of `crm report`, SUSE's guide and Hawk, and the results those of dateutil.
     #[test]
     fn times_are_read_as_crmsh_reads_them() {
-        let now: Zoned = "2026-12-27T15:00:00+01:00[+01:00]".parse().unwrap();
+        let now: ZonedDateTime = "2026-12-27T15:00:00+01:00[+01:00]".parse().unwrap();
         for (text, expected) in [
             ("2pm", "2026-12-27T14:00"),
             ("12:30 AM", "2026-12-27T00:30"),
@@ -156,7 +156,7 @@ mod tests {
             let found =
                 crmsh_age(text, &now).or_else(|| parse(text, &now)).unwrap_or_else(|| panic!("{text}"));
             assert_eq!(
-                found.to_zoned(now.time_zone().clone()).datetime(),
+                found.to_zoned_datetime(now.time_zone().clone()).datetime(),
                 expected.parse().unwrap(),
                 "{text}"
             );

@@ -49,7 +49,7 @@ pub fn usual(call: &str) -> String {
 pub fn listen(desk: &Desk, node: impl Node) -> SocketAddr {
     let certificate = CertificateDer::from_pem_file(desk.folder.join("pcsd.crt")).unwrap();
     let key = PrivateKeyDer::from_pem_file(desk.folder.join("pcsd.key")).unwrap();
-    let tls = rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let tls = rustls::ServerConfig::builder_with_provider(Arc::new(pcsd_client::keys::provider()));
     let tls = tls.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
     let tls = Arc::new(tls.with_single_cert(vec![certificate], key).unwrap());
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();

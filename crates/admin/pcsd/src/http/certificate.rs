@@ -145,7 +145,7 @@ fn stored(directory: &Path, host: &str) -> Result<CertifiedKey, CertificateError
 
 /// With `tls12`, TLS 1.2 is offered in addition to 1.3.
 fn config_of(key: CertifiedKey, tls12: bool) -> Result<Arc<ServerConfig>, rustls::Error> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(pcsd_client::keys::provider());
     let newest: &[&rustls::SupportedProtocolVersion] = &[&rustls::version::TLS13];
     let config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(if tls12 { rustls::ALL_VERSIONS } else { newest })?

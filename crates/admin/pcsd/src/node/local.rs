@@ -113,5 +113,5 @@ pub async fn check_host() -> Value {
 /// Converts the CIB's `cib-last-written`, which is a local time, to Unix time.
 pub fn last_written_s(text: &str) -> Option<i64> {
     let time = jiff::fmt::strtime::parse("%a %b %e %H:%M:%S %Y", text).ok()?.to_datetime().ok()?;
-    Some(time.to_zoned(jiff::tz::TimeZone::system()).ok()?.timestamp().as_second())
+    Some(time.to_zoned_datetime(jiff::tz::TimeZone::system()).ok()?.timestamp().as_second())
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::fmt::strtime;
 
 use super::Span;
@@ -14,7 +14,7 @@ const LOGS: [&str; 3] = ["/var/log/cluster-suite.log", "/var/log/messages", "/va
 ///
 /// # Errors
 /// When the list is malformed or no log contains these tests.
-pub fn spans(tests: &str, log: Option<&str>, now: &Zoned) -> Result<Vec<Span>, String> {
+pub fn spans(tests: &str, log: Option<&str>, now: &ZonedDateTime) -> Result<Vec<Span>, String> {
     let candidates = log.map_or(LOGS.to_vec(), |log| vec![log]);
     let read = |path: &&str| std::fs::read(Path::new(path)).ok();
     let texts = candidates.iter().filter_map(read);
@@ -25,7 +25,7 @@ pub fn spans(tests: &str, log: Option<&str>, now: &Zoned) -> Result<Vec<Span>, S
     tests.split([',', ' ']).filter(|set| !set.is_empty()).map(|set| span(set, &text, now)).collect()
 }
 
-fn span(set: &str, log: &str, now: &Zoned) -> Result<Span, String> {
+fn span(set: &str, log: &str, now: &ZonedDateTime) -> Result<Span, String> {
     let wrong = || format!("--cts {set}: expected a test number or a range such as 3-7");
     let (first, last) = set.split_once('-').unwrap_or((set, set));
     let first: u32 = first.parse().map_err(|_| wrong())?;
@@ -38,7 +38,7 @@ fn span(set: &str, log: &str, now: &Zoned) -> Result<Span, String> {
 }
 
 /// The latest start of a test. Test 0 is the setup before the first test.
-fn begin(log: &str, test: u32, now: &Zoned) -> Option<i64> {
+fn begin(log: &str, test: u32, now: &ZonedDateTime) -> Option<i64> {
     let is_begin = |line: &&str| match test {
         0 => line.contains("BEGINNING ") && line.contains(" TESTS"),
         _ => line.split_once("Running test").is_some_and(|(_, rest)| {
@@ -50,10 +50,10 @@ fn begin(log: &str, test: u32, now: &Zoned) -> Option<i64> {
 }
 
 /// Parses the timestamp of a syslog line, which has no year.
-fn time(line: &str, now: &Zoned) -> Option<i64> {
+fn time(line: &str, now: &ZonedDateTime) -> Option<i64> {
     let text = format!("{} {}", now.year(), line.get(..15)?);
     let at = strtime::parse("%Y %b %d %H:%M:%S", text).ok()?.to_datetime().ok()?;
-    let at = at.to_zoned(now.time_zone().clone()).ok()?;
+    let at = at.to_zoned_datetime(now.time_zone().clone()).ok()?;
     let at = if at > *now { at.checked_sub(jiff::Span::new().years(1)).ok()? } else { at };
     Some(at.timestamp().as_second())
 }
@@ -64,7 +64,7 @@ mod tests {
 
     #[test]
     fn tests_are_found_in_the_log_of_their_run() {
-        let now: Zoned = "2027-01-01T01:00:00+00:00[+00:00]".parse().unwrap();
+        let now: ZonedDateTime = "2027-01-01T01:00:00+00:00[+00:00]".parse().unwrap();
         let log = "Dec 31 23:00:00 ctl CTS: BEGINNING 3 TESTS\n\
                    Dec 31 23:10:00 ctl CTS: Running test Flip           (nodo1) [  1]\n\
                    Dec 31 23:50:00 ctl CTS: Running test StopOnebyOne   (nodo2) [  2]\n\

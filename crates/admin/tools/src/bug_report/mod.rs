@@ -174,7 +174,7 @@ impl Reporter for Progress {
 }
 
 /// Makes the report of one period.
-fn make(parsed: &Parsed, now: &jiff::Zoned, span: Span) -> Result<(), String> {
+fn make(parsed: &Parsed, now: &jiff::ZonedDateTime, span: Span) -> Result<(), String> {
     let all = |name: &str| {
         let given = parsed.given.iter().filter(|(option, _)| *option == name);
         given.filter_map(|(_, value)| value.clone()).collect::<Vec<_>>()

@@ -1,10 +1,10 @@
 //! Parses the times that `crm_report` accepts.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::{Date, Time};
 
 /// Parses `2026-12-20 13:05:00`, `2026-12-20` (midnight) or `13:05` (today) in the time zone of `now`.
-pub fn parse(text: &str, now: &Zoned) -> Option<i64> {
+pub fn parse(text: &str, now: &ZonedDateTime) -> Option<i64> {
     let mut date = now.date();
     let mut time = Time::midnight();
     let words: Vec<&str> = text.split([' ', 'T']).filter(|word| !word.is_empty()).collect();
@@ -24,7 +24,7 @@ pub fn parse(text: &str, now: &Zoned) -> Option<i64> {
         let [hour, minute, second] = numbers(&with_seconds, ':')?.map(|number| i8::try_from(number).ok());
         time = Time::new(hour?, minute?, second?, 0).ok()?;
     }
-    let zoned = date.to_datetime(time).to_zoned(now.time_zone().clone()).ok()?;
+    let zoned = date.to_datetime(time).to_zoned_datetime(now.time_zone().clone()).ok()?;
     Some(zoned.timestamp().as_second())
 }
 
@@ -39,7 +39,7 @@ mod tests {
 
     #[test]
     fn documented_time_formats_are_parsed() {
-        let now: Zoned = "2011-12-16T15:00:00+01:00[+01:00]".parse().unwrap();
+        let now: ZonedDateTime = "2011-12-16T15:00:00+01:00[+01:00]".parse().unwrap();
         // Expected values are from `date -d '2011-12-14 13:05:00 +0100' +%s` and so on.
         for (text, expected) in [
             ("2011-12-14 13:05:00", Some(1_323_864_300)),

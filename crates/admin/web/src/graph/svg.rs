@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cib_model::constraint::Kind;
 use cib_model::role;
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::{Collection, Resource};
 
 use super::layout::{Point, Shape, Size, layout};
@@ -119,7 +119,7 @@ fn links<'a>(l: Language, running: &Running, part: &'a Part<'a>) -> Vec<Link<'a>
 }
 
 /// `focus` is the id of a resource to highlight.
-pub(crate) fn render(l: Language, running: &Running, part: &Part<'_>, focus: &str) -> Markup {
+pub(crate) fn render(l: Language, running: &Running, part: &Part<'_>, focus: &str) -> Html {
     let (nodes, links) = (nodes(part, focus), links(l, running, part));
     let shape = Shape {
         boxes: nodes.iter().map(Node::size).collect(),
@@ -141,7 +141,7 @@ pub(crate) fn render(l: Language, running: &Running, part: &Part<'_>, focus: &st
     }
 }
 
-fn labels(l: Language, running: &Running, link: &Link<'_>, (x, y): Point) -> Markup {
+fn labels(l: Language, running: &Running, link: &Link<'_>, (x, y): Point) -> Html {
     let (width, height) = link.size();
     let tops = link
         .labels
@@ -161,7 +161,7 @@ fn labels(l: Language, running: &Running, link: &Link<'_>, (x, y): Point) -> Mar
     }
 }
 
-fn too_large(l: Language, part: &Part<'_>) -> Markup {
+fn too_large(l: Language, part: &Part<'_>) -> Html {
     html! {
         div {
             p { (l.say(
@@ -173,7 +173,7 @@ fn too_large(l: Language, part: &Part<'_>) -> Markup {
     }
 }
 
-fn top_level(l: Language, node: &Node<'_>, focus: &str) -> Markup {
+fn top_level(l: Language, node: &Node<'_>, focus: &str) -> Html {
     let (Node { top, members }, (width, height)) = (node, node.size());
     if members.is_empty() {
         return primitive(l, top, (0, 0), width, focus);
@@ -194,7 +194,7 @@ fn top_level(l: Language, node: &Node<'_>, focus: &str) -> Markup {
     }
 }
 
-fn primitive(l: Language, resource: &Resource, (x, y): (u32, u32), width: u32, focus: &str) -> Markup {
+fn primitive(l: Language, resource: &Resource, (x, y): (u32, u32), width: u32, focus: &str) -> Html {
     let (tone, state) = phrases::overall_state(l, resource);
     let promoted: Vec<_> = resource.places.iter().filter(|place| place.is_promoted()).collect();
     let host = |node: &str| node.split('.').next().unwrap_or_default().to_string();
@@ -283,7 +283,7 @@ fn curve(points: &[Point]) -> String {
 }
 
 /// Explains the lines, and defines their arrowheads for all drawings of the page.
-pub(crate) fn legend(l: Language) -> Markup {
+pub(crate) fn legend(l: Language) -> Html {
     let items = [
         ("edge order", l.say("Order: starts after", "Orden: se inicia después")),
         (

@@ -1,6 +1,6 @@
 //! The choice between the kinds of fencing, as one card for each.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use procedures::protect::{Choice, Method, Obstacle, Plan, Proposal, Refusal, Step};
 use serde::{Deserialize, Serialize};
 use snapshot::Snapshot;
@@ -258,7 +258,7 @@ fn spanish_risk(plan: &Plan) -> String {
 }
 
 /// The cards. That for a device entered by hand is shown even if the nodes could not be inspected.
-pub(super) fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Snapshot>) -> Markup {
+pub(super) fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Snapshot>) -> Html {
     let l = viewer.language;
     let cards = Cards { panel, view, viewer, snapshot, device_id: free_device_id(snapshot) };
     let all = panel.fencing.iter().flat_map(|offer| &offer.cards);
@@ -304,7 +304,7 @@ struct Cards<'a> {
 }
 
 impl Cards<'_> {
-    fn card(&self, card: &Card) -> Markup {
+    fn card(&self, card: &Card) -> Html {
         let l = self.viewer.language;
         let (tone, state) = match card.readiness {
             Readiness::Chosen => (Tone::Good, l.say("Selected", "Seleccionado")),
@@ -335,7 +335,7 @@ impl Cards<'_> {
         }
     }
 
-    fn edit_buttons(&self) -> Markup {
+    fn edit_buttons(&self) -> Html {
         let Cards { view, viewer, .. } = *self;
         let l = viewer.language;
         let resources = self.snapshot.into_iter().flat_map(Snapshot::primitives);
@@ -348,7 +348,7 @@ impl Cards<'_> {
     }
 
     /// A form that opens the action with its fields, as a link would.
-    fn form(&self, action: &Action, text: &str, fields: Markup) -> Markup {
+    fn form(&self, action: &Action, text: &str, fields: Html) -> Html {
         html! {
             form action=(self.view.action()) {
                 @for (name, value) in self.view.query() { input type="hidden" name=(name) value=(value); }
@@ -359,7 +359,7 @@ impl Cards<'_> {
         }
     }
 
-    fn input(&self, field: &Field, suggestions: &[String]) -> Markup {
+    fn input(&self, field: &Field, suggestions: &[String]) -> Html {
         let label = self.viewer.language.say(field.label.0, field.label.1);
         let list = format!("suggested-{}", field.name);
         html! {

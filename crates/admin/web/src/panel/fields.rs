@@ -1,6 +1,6 @@
 //! The control of each kind of field.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::{Collection, Resource, Snapshot};
 
 use super::{Panel, Parameter, choice};
@@ -8,7 +8,7 @@ use crate::actions::{Input, Slot};
 use crate::graph::subtree;
 use crate::{Language, failures};
 
-pub(super) fn input(l: Language, panel: &Panel, slot: Slot, snapshot: Option<&Snapshot>) -> Markup {
+pub(super) fn input(l: Language, panel: &Panel, slot: Slot, snapshot: Option<&Snapshot>) -> Html {
     let known = slot.field;
     let given = panel.form.text(known.name);
     let is_needed = slot.is_required;
@@ -102,7 +102,7 @@ pub(super) fn input(l: Language, panel: &Panel, slot: Slot, snapshot: Option<&Sn
 }
 
 /// A choice of values, or a text field that shows the default. An empty value restores the default.
-fn value(l: Language, named: &Parameter, given: &str) -> Markup {
+fn value(l: Language, named: &Parameter, given: &str) -> Html {
     let choices = named.choices();
     let is_listed = choices.iter().any(|choice| choice == given) || given.is_empty();
     html! {

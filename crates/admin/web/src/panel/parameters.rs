@@ -1,7 +1,7 @@
 //! An agent's metadata, and the part of a form that asks for its parameters.
 
 use cib_model::properties::Property;
-use maud::{Markup, html};
+use maud::{Html, html};
 use scheduler::ClusterState;
 use serde::Deserialize;
 use snapshot::{NodeKind, Snapshot};
@@ -107,7 +107,7 @@ impl Parameter {
     }
 }
 
-fn parameter(l: Language, panel: &Panel, parameter: &Parameter) -> Markup {
+fn parameter(l: Language, panel: &Panel, parameter: &Parameter) -> Html {
     let name = format!("{PARAMETER_PREFIX}{}", parameter.name);
     let own = value_of(&panel.current, &parameter.name).unwrap_or_default();
     let own = base::shown_value(&parameter.name, own);
@@ -154,7 +154,7 @@ pub(super) fn proposed_targets(agent: &Agent, cluster: &ClusterState) -> Vec<Str
 }
 
 /// The targets of a new fence device, as check boxes.
-fn targets(l: Language, panel: &Panel, snapshot: &Snapshot) -> Markup {
+fn targets(l: Language, panel: &Panel, snapshot: &Snapshot) -> Html {
     let field = format!("{PARAMETER_PREFIX}{HOST_LIST}");
     let chosen = panel.form.list(&field);
     html! {
@@ -172,7 +172,7 @@ fn targets(l: Language, panel: &Panel, snapshot: &Snapshot) -> Markup {
     }
 }
 
-pub(super) fn render(l: Language, panel: &Panel, snapshot: Option<&Snapshot>) -> Markup {
+pub(super) fn render(l: Language, panel: &Panel, snapshot: Option<&Snapshot>) -> Html {
     let Some(agent) = &panel.agent else { return html! {} };
     let is_set = |one: &Parameter| {
         value_of(&panel.current, &one.name).is_some()

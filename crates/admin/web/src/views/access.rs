@@ -1,6 +1,6 @@
 //! The ACLs: which users may read and change which parts of the configuration.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::Snapshot;
 
 use crate::actions::acls::{
@@ -12,7 +12,7 @@ use crate::components::{act, pill, tabs};
 use crate::phrases::Tone;
 use crate::{View, Viewer};
 
-pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let access = &snapshot.access;
     let (tone, text) = match access.is_enabled {

@@ -1,7 +1,7 @@
 //! The configuration history: one row for each command, and the difference between two checkpoints.
 
 use admin::store::Purpose;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::unavailable;
 use crate::actions::cluster::{CHECKPOINT, RESTORE, UNDO};
@@ -14,19 +14,19 @@ fn name(l: Language, name: &str) -> String {
     if name == LIVE { say!(l, "Current", "Actual") } else { format!("Checkpoint {name}") }
 }
 
-fn author(l: Language, revision: &Revision) -> Markup {
+fn author(l: Language, revision: &Revision) -> Html {
     let Revision { user, client, node, .. } = revision;
     html! { @if user.is_empty() { "–" } @else { (user) " " small { (say!(l, "({client} on {node})", "({client} en {node})")) } } }
 }
 
-fn restore(revision: &Revision, viewer: &Viewer) -> Markup {
+fn restore(revision: &Revision, viewer: &Viewer) -> Html {
     // The form opens above the difference that restoring would make.
     let (view, text) =
         (View::Diff(LIVE.into(), revision.name.clone()), viewer.language.say("Restore", "Restaurar"));
     html! { @if revision.name != LIVE { (act_named(viewer, &view, &RESTORE, &[(CHECKPOINT, &revision.name)], text)) } }
 }
 
-pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         div.title { h1 { (l.say("History", "Historial")) } }
@@ -55,7 +55,7 @@ pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
 }
 
 /// The form that selects two revisions. The user's choice survives live updates.
-fn compare(l: Language, names: &[String]) -> Markup {
+fn compare(l: Language, names: &[String]) -> Html {
     let labels: Vec<String> = names.iter().map(|one| name(l, one)).collect();
     let options: Vec<(&str, &str)> =
         names.iter().zip(&labels).map(|(name, label)| (name.as_str(), label.as_str())).collect();
@@ -73,7 +73,7 @@ fn compare(l: Language, names: &[String]) -> Markup {
     }
 }
 
-fn row(revision: &Revision, view: &View, viewer: &Viewer) -> Markup {
+fn row(revision: &Revision, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         tr {
@@ -104,7 +104,7 @@ fn row(revision: &Revision, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-pub(super) fn diff(view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn diff(view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         div.title { h1 { (l.say("Configuration changes", "Cambios de configuración")) } }
@@ -116,7 +116,7 @@ pub(super) fn diff(view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn difference(diff: &Diff, viewer: &Viewer) -> Markup {
+fn difference(diff: &Diff, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         section.panel {

@@ -1,13 +1,13 @@
 //! Other clusters, each with a link to its own web UI.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::components::{pill, tabs};
 use crate::language::say;
 use crate::phrases::Tone;
 use crate::{Language, OtherCluster, View, Viewer, components};
 
-pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
+pub(crate) fn render(view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         div.title { h1 { (l.say("Other clusters", "Otros clústeres")) } }
@@ -23,7 +23,7 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn one(viewer: &Viewer, cluster: &OtherCluster) -> Markup {
+fn one(viewer: &Viewer, cluster: &OtherCluster) -> Html {
     let l = viewer.language;
     let (all, down) = (cluster.services, cluster.down);
     html! {
@@ -70,7 +70,7 @@ fn one(viewer: &Viewer, cluster: &OtherCluster) -> Markup {
     }
 }
 
-fn add(l: Language) -> Markup {
+fn add(l: Language) -> Html {
     html! {
         section.panel {
             h2 { (l.say("Add a cluster", "Añadir un clúster")) }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use cib_model::constraint;
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::{Constraint, Kind};
 
 use super::missing;
@@ -58,7 +58,7 @@ pub(super) fn of_administrator(running: &Running) -> Vec<&Constraint> {
 }
 
 /// A search also finds the constraints of virtual IPs.
-pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let all = if filter.text.is_empty() {
         of_administrator(running)
@@ -94,7 +94,7 @@ pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Vie
 }
 
 /// The menu that creates a constraint, for this resource or for any.
-pub(super) fn add_menu(resource: Option<&str>, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn add_menu(resource: Option<&str>, view: &View, viewer: &Viewer) -> Html {
     let fields = resource.map(|id| (RESOURCE, id));
     let section = |actions: &[&Action]| html! { @for action in actions { (act(viewer, view, action, fields.as_slice())) } };
     let sets: &[&Action] = if resource.is_none() { &[&COLOCATION_SET, &ORDER_SET, &TICKET_SET] } else { &[] };
@@ -106,7 +106,7 @@ pub(super) fn add_menu(resource: Option<&str>, view: &View, viewer: &Viewer) -> 
     menu(viewer.language.say("Add constraint", "Añadir restricción"), &sections)
 }
 
-pub(super) fn table(constraints: &[&Constraint], view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn table(constraints: &[&Constraint], view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     if constraints.is_empty() {
         return html! { p.soft { (l.say("No constraints.", "No hay restricciones.")) } };
@@ -131,14 +131,14 @@ pub(super) fn table(constraints: &[&Constraint], view: &View, viewer: &Viewer) -
     }
 }
 
-fn description(l: Language, constraint: &Constraint) -> Markup {
+fn description(l: Language, constraint: &Constraint) -> Html {
     html! {
         (phrases::constraint(l, constraint))
         @if constraint.is_left_over { " " (pill(Tone::Warn, l.say("From a move or ban", "De un move o ban"))) }
     }
 }
 
-fn buttons(constraint: &Constraint, view: &View, viewer: &Viewer) -> Markup {
+fn buttons(constraint: &Constraint, view: &View, viewer: &Viewer) -> Html {
     let (l, fields) = (viewer.language, [(CONSTRAINT, constraint.id.as_str())]);
     html! {
         (act_named(viewer, view, &CONSTRAINT_UPDATE, &fields, l.say("Edit", "Editar")))
@@ -146,7 +146,7 @@ fn buttons(constraint: &Constraint, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-pub(super) fn one(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn one(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let found = running.snapshot.constraints.iter().find(|one| one.id == id);
     let Some((one, element)) = found.zip(constraint::all(&running.cib).find(|one| one.id() == id)) else {

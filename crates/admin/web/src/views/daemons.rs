@@ -1,6 +1,6 @@
 //! The cluster services on each node, as that node reports them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::actions::cluster::{DISABLE_ALL, ENABLE_ALL};
 use crate::actions::fields::NODES;
@@ -9,7 +9,7 @@ use crate::components::{act, pill, tabs};
 use crate::phrases::Tone;
 use crate::{Daemon, Language, View, Viewer};
 
-pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
+pub(crate) fn render(view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let names: Vec<&str> = viewer.watchdogs.iter().map(|node| node.name.as_str()).collect();
     // A node that has not answered may be in either state.
@@ -42,7 +42,7 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn row(l: Language, daemon: &Daemon) -> Markup {
+fn row(l: Language, daemon: &Daemon) -> Html {
     let (tone, state) = match daemon.runs {
         true => (Tone::Good, l.say("Running", "En ejecución")),
         false => (Tone::Quiet, l.say("Stopped", "Detenido")),

@@ -1,6 +1,6 @@
 //! The event log.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::history::Severity;
 use snapshot::{Event, EventKind, Snapshot};
 
@@ -18,7 +18,7 @@ fn all<'a>(snapshot: &'a Snapshot, details: &'a Details) -> Vec<&'a Event> {
     snapshot.events.iter().filter(is_pending).chain(log.events.iter().rev().flatten()).chain(older).collect()
 }
 
-pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let all = all(snapshot, &viewer.details);
     let is_selected = |event: &Event| match filter.show.as_str() {

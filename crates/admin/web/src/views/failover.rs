@@ -1,7 +1,7 @@
 //! One failover: its phases, the downtime that it caused, and its steps.
 
 use event_log::history::{Cause, Failover, Interval, Phase, duration};
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::history::EventLog;
 
 use super::timeline::Scale;
@@ -39,14 +39,14 @@ pub(super) fn phase_name(l: Language, phase: Phase) -> &'static str {
 }
 
 /// The longest downtime, and whether all resources have recovered.
-pub(super) fn outcome(failover: &Failover, viewer: &Viewer) -> Markup {
+pub(super) fn outcome(failover: &Failover, viewer: &Viewer) -> Html {
     html! {
         @if !failover.is_recovered() { (pill(Tone::Bad, viewer.language.say("No recovery recorded", "Sin recuperación registrada"))) " " }
         (failover.downtime(viewer.now_ms()).text(viewer.language))
     }
 }
 
-pub(super) fn render(at_ms: i64, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(at_ms: i64, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let name = l.say("Failover", "Conmutación por error");
     let Details::Events(log) = &viewer.details else { return html! { h1 { (name) } (unavailable(viewer)) } };
@@ -64,7 +64,7 @@ pub(super) fn render(at_ms: i64, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn bar(failover: &Failover, class: &str, time: Interval) -> Markup {
+fn bar(failover: &Failover, class: &str, time: Interval) -> Html {
     // The margin keeps a short last step visible.
     let scale = Scale(Interval {
         to_ms: failover.time.to_ms + (failover.time.to_ms - failover.time.from_ms) / 100,
@@ -75,14 +75,14 @@ fn bar(failover: &Failover, class: &str, time: Interval) -> Markup {
     }
 }
 
-fn header(l: Language, first: &str) -> Markup {
+fn header(l: Language, first: &str) -> Html {
     html! {
         thead { tr { th { (first) } th.number { (l.say("Begins", "Comienzo")) } th.number { (l.say("Duration", "Duración")) } th.chart { span.unseen { (l.say("Timeline", "Cronología")) } } } }
     }
 }
 
 /// The beginning relative to the failure, the duration, and the bar.
-fn cells(l: Language, failover: &Failover, class: &str, time: Interval) -> Markup {
+fn cells(l: Language, failover: &Failover, class: &str, time: Interval) -> Html {
     html! {
         td.number data-label=(l.say("Begins", "Comienzo")) { "+" (duration(time.from_ms.abs_diff(failover.time.from_ms))) }
         td.number data-label=(l.say("Duration", "Duración")) { (duration(time.length_ms())) }
@@ -90,7 +90,7 @@ fn cells(l: Language, failover: &Failover, class: &str, time: Interval) -> Marku
     }
 }
 
-fn phases(l: Language, failover: &Failover) -> Markup {
+fn phases(l: Language, failover: &Failover) -> Html {
     let absence = |phase| match (phase, &failover.cause) {
         (Phase::Detection, Cause::OperationFailed { operation, .. }) if operation == "monitor" => l.say(
             "Not measured: at most the interval of the monitor",
@@ -118,7 +118,7 @@ fn phases(l: Language, failover: &Failover) -> Markup {
     }
 }
 
-fn outages(failover: &Failover, viewer: &Viewer) -> Markup {
+fn outages(failover: &Failover, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         section.panel {
@@ -141,7 +141,7 @@ fn outages(failover: &Failover, viewer: &Viewer) -> Markup {
     }
 }
 
-fn steps(l: Language, log: &EventLog, failover: &Failover) -> Markup {
+fn steps(l: Language, log: &EventLog, failover: &Failover) -> Html {
     html! {
         section.panel {
             h2 { (l.say("Steps", "Pasos")) }

@@ -1,6 +1,6 @@
 //! Fence devices, fencing levels and the fencing history.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::{Event, EventKind, NodeState, Snapshot};
 
 use super::resource::common_actions;
@@ -12,7 +12,7 @@ use crate::components::{act, act_named, event_list, link, places, state_in, tabs
 use crate::translate::Translate;
 use crate::{View, Viewer};
 
-pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let devices: Vec<_> =
         snapshot.primitives().into_iter().map(|(one, _)| one).filter(|one| one.is_fence_device).collect();
@@ -74,13 +74,13 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     }
 }
 
-fn switch(value: &str, text: &str, view: &View, viewer: &Viewer) -> Markup {
+fn switch(value: &str, text: &str, view: &View, viewer: &Viewer) -> Html {
     act_named(viewer, view, &SET_PROPERTY, &[(NAME, "stonith-enabled"), (VALUE, value)], text)
 }
 
 /// The button that lets a new cluster run without fencing. With a device or an unclean node, it would be the dangerous way out
 /// of a failure, so there is none.
-pub(crate) fn disable_fencing(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+pub(crate) fn disable_fencing(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Html {
     let has_device = snapshot.primitives().iter().any(|(one, _)| one.is_fence_device);
     let has_lost_node = snapshot.nodes.iter().any(|node| node.state == NodeState::Lost);
     if snapshot.is_fencing_off || has_device || has_lost_node {

@@ -1,13 +1,13 @@
 //! The dependency graph of the whole cluster.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::actions::resources::CREATE;
 use crate::components::{act, filter_form, match_count, tabs};
 use crate::graph::{self, Graph, Part, subtree};
 use crate::{Filter, Running, View, Viewer};
 
-pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let mut parts = Graph::new(running).components();
     parts.retain(|part| part.has_edges() || part.resources().any(|one| !one.is_fence_device));

@@ -2,7 +2,7 @@
 
 use event_log::history::{Outage, duration};
 use event_log::incident::{Bound, Incident, Severity, State, Trigger};
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::Snapshot;
 
 use super::{missing, unavailable};
@@ -42,7 +42,7 @@ fn outcome(l: Language, incident: &Incident, now_ms: i64) -> String {
     format!("{}; {}", brief.impact.text(l), brief.place.text(l))
 }
 
-fn state(l: Language, incident: &Incident) -> Markup {
+fn state(l: Language, incident: &Incident) -> Html {
     match incident.state {
         State::Open if incident.severity() == Severity::Critical => {
             pill(Tone::Bad, l.say("Open, critical", "Abierto, crítico"))
@@ -53,7 +53,7 @@ fn state(l: Language, incident: &Incident) -> Markup {
     }
 }
 
-pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let heading = html! {
         div.title { h1 { (l.say("Incidents", "Incidentes")) } }
@@ -93,14 +93,14 @@ pub(super) fn list(running: &Running, filter: &Filter, view: &View, viewer: &Vie
     }
 }
 
-pub(super) fn one(snapshot: &Snapshot, id: &str, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn one(snapshot: &Snapshot, id: &str, view: &View, viewer: &Viewer) -> Html {
     let (l, now_ms) = (viewer.language, viewer.now_ms());
     let name = l.say("Incident", "Incidente");
     let Details::Events(log) = &viewer.details else { return html! { h1 { (name) } (unavailable(viewer)) } };
     let Some(incident) = log.incidents.iter().find(|incident| incident.id == id) else {
         return missing(viewer, name, &View::Incidents(Filter::default()));
     };
-    let section = |title: &str, rows: Vec<Markup>| html! { @if !rows.is_empty() { section.panel { h2 { (title) } (folded_rows(l, &rows)) } } };
+    let section = |title: &str, rows: Vec<Html>| html! { @if !rows.is_empty() { section.panel { h2 { (title) } (folded_rows(l, &rows)) } } };
     let failures = incident.failures.iter().map(|failure| html! {
         div.whole { p { (failure.text(l)) } (agent_errors(viewer, &failure.resource, &failure.node, &failure.stderr)) }
     });
@@ -148,7 +148,7 @@ pub(super) fn one(snapshot: &Snapshot, id: &str, view: &View, viewer: &Viewer) -
     }
 }
 
-fn impact(l: Language, outage: &Outage, bound: Bound, now_ms: i64) -> Markup {
+fn impact(l: Language, outage: &Outage, bound: Bound, now_ms: i64) -> Html {
     let time = duration(outage.downtime_ms(now_ms));
     let time = match bound {
         Bound::Exact => time,

@@ -1,12 +1,12 @@
 //! The progress of a job.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::components::{link, pill};
 use crate::phrases::Tone;
 use crate::{Filter, View, Viewer};
 
-pub(crate) fn render(id: &str, viewer: &Viewer) -> Markup {
+pub(crate) fn render(id: &str, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let Some(job) = viewer.jobs.iter().find(|job| job.id == id) else {
         return html! {
@@ -48,7 +48,7 @@ pub(crate) fn render(id: &str, viewer: &Viewer) -> Markup {
 }
 
 /// The notices about this user's jobs, shown above every other view.
-pub(crate) fn notices(viewer: &Viewer) -> Markup {
+pub(crate) fn notices(viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         @for job in &*viewer.jobs {

@@ -1,6 +1,6 @@
 //! The end of a node's log.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::history::Severity;
 
 use super::unavailable;
@@ -23,7 +23,7 @@ pub(crate) fn severity(line: &str) -> Severity {
     Severity::Info
 }
 
-pub(super) fn render(node: &str, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(node: &str, filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let levels = [
         ("", l.say("All severities", "Cualquier gravedad")),

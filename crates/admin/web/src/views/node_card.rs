@@ -1,7 +1,7 @@
 //! The cards of the overview: a node with the instances that run or have failed on it, and the actions on both.
 
 use base::Role;
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::health::Level;
 use snapshot::{Absence, Collection, Failure, Node, NodeKind, NodeState, Resource, Snapshot, State};
 
@@ -59,7 +59,7 @@ fn state_on(resource: &Resource, node: &Node, is_cloned: bool) -> State {
 }
 
 impl Cards<'_> {
-    pub fn node(&self, node: &Node) -> Markup {
+    pub fn node(&self, node: &Node) -> Html {
         let Cards { snapshot, view, viewer, .. } = *self;
         let l = viewer.language;
         let (tone, state) = phrases::node_state(l, node.state);
@@ -96,7 +96,7 @@ impl Cards<'_> {
     }
 
     /// A service that runs nowhere.
-    pub fn stopped(&self, resource: &Resource) -> Markup {
+    pub fn stopped(&self, resource: &Resource) -> Html {
         let (tone, state) = resource_state(self.viewer.language, resource.state);
         let tone = if resource.health == Some(Level::Stopped) { Tone::Quiet } else { tone };
         // A resource is also disabled through its group or clone, and must be enabled there.
@@ -113,7 +113,7 @@ impl Cards<'_> {
     }
 
     /// A top-level resource. A clone is shown as its instance.
-    fn service(&self, top: &Resource, node: &Node) -> Markup {
+    fn service(&self, top: &Resource, node: &Node) -> Html {
         let on = |action| act_on(self.viewer, self.view, action, &top.id);
         let is_cloned = matches!(top.collection, Collection::Clone | Collection::Promotable);
         let is_movable = matches!(top.collection, Collection::None | Collection::Group) && top.is_managed;
@@ -139,7 +139,7 @@ impl Cards<'_> {
     }
 
     /// A resource in the colour of its state on this node. A group is a frame around its members.
-    fn instance(&self, resource: &Resource, node: &Node, is_cloned: bool, buttons: Markup) -> Markup {
+    fn instance(&self, resource: &Resource, node: &Node, is_cloned: bool, buttons: Html) -> Html {
         let l = self.viewer.language;
         if resource.collection == Collection::Group && self.is_detailed {
             // Where the group has only failed, the other members have nothing to show.
@@ -187,8 +187,8 @@ impl Cards<'_> {
         tone: Tone,
         detail: &str,
         reason: Option<&str>,
-        buttons: Markup,
-    ) -> Markup {
+        buttons: Html,
+    ) -> Html {
         let name = self.snapshot.health.service_id(&resource.id);
         html! {
             div class={ "chip " (tone.class()) } {

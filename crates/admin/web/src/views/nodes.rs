@@ -1,6 +1,6 @@
 //! The list of nodes, and the page of one node.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot};
 
 use super::missing;
@@ -53,7 +53,7 @@ fn resources<'a>(snapshot: &'a Snapshot, node: &Node) -> Vec<&'a Resource> {
         .collect()
 }
 
-fn log_button(node: &Node, viewer: &Viewer) -> Markup {
+fn log_button(node: &Node, viewer: &Viewer) -> Html {
     let text = viewer.language.say("Log", "Registro");
     html! {
         @if viewer.rights.may_read_logs() && node.bundle.is_none() {
@@ -62,7 +62,7 @@ fn log_button(node: &Node, viewer: &Viewer) -> Markup {
     }
 }
 
-pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let (votes, count) = (l.say("Votes", "Votos"), l.say("Resources", "Recursos"));
     html! {
@@ -98,7 +98,7 @@ pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup 
     }
 }
 
-fn actions(node: &Node, view: &View, viewer: &Viewer) -> Markup {
+fn actions(node: &Node, view: &View, viewer: &Viewer) -> Html {
     let act = |action| act(viewer, view, action, &[(NODE, &node.name)]);
     // Other nodes do not run Corosync; their connection resource starts and stops them.
     let is_member = node.kind == NodeKind::Member;
@@ -118,7 +118,7 @@ fn actions(node: &Node, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let Some(node) = snapshot.node(name) else { return missing(viewer, name, &View::Nodes) };
     let (tone, state) = phrases::node_state(l, node.state);
@@ -130,7 +130,7 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
             @if one.unclean_places.iter().any(|place| place.node == name) { (pill(unknown_tone, unknown)) } @else { (state_in(l, snapshot, one)) }
         }
     };
-    let resources: Vec<Markup> = resources(snapshot, node).into_iter().map(row).collect();
+    let resources: Vec<Html> = resources(snapshot, node).into_iter().map(row).collect();
     html! {
         div.title { h1 { (node.name) } (pill(tone, state)) }
         p.soft { (facts(l, snapshot, node, true)) }

@@ -1,7 +1,7 @@
 //! The targets that are notified of incidents.
 
 use event_log::notification::{Channel, Target};
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::Snapshot;
 
 use crate::actions::notifications::{
@@ -11,7 +11,7 @@ use crate::components::{act, act_on, pill, time};
 use crate::phrases::Tone;
 use crate::{Language, Running, View, Viewer};
 
-pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Html {
     let snapshot = &running.snapshot;
     let l = viewer.language;
     let channels = [
@@ -63,7 +63,7 @@ fn no_one(l: Language) -> &'static str {
 }
 
 /// The notice that no one would be notified, if that is so.
-pub(super) fn unnotified(running: &Running, viewer: &Viewer) -> Markup {
+pub(super) fn unnotified(running: &Running, viewer: &Viewer) -> Html {
     let l = viewer.language;
     // The element is always there, so that a live update finds those after it in their places.
     html! {
@@ -78,7 +78,7 @@ pub(super) fn unnotified(running: &Running, viewer: &Viewer) -> Markup {
     }
 }
 
-fn row(snapshot: &Snapshot, target: &Target, view: &View, viewer: &Viewer) -> Markup {
+fn row(snapshot: &Snapshot, target: &Target, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let kind = match target.channel {
         Channel::Mail { .. } => l.say("Mail", "Correo"),

@@ -1,7 +1,7 @@
 //! The cluster at a glance: its picture, and each problem once with its remedy.
 
 use event_log::incident::Incident;
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::health::Level;
 use snapshot::{Code, EventKind, Severity, Snapshot, Topic};
 
@@ -20,7 +20,7 @@ const EVENTS_MAX: usize = 5;
 /// Further problems, warnings or causes of one problem are folded.
 const UNFOLDED_MAX: usize = 3;
 
-pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Html {
     let snapshot = &running.snapshot;
     let events = snapshot.events.iter().filter(|it| !matches!(it.what, EventKind::Configuration { .. }));
     let events: Vec<_> = events.take(EVENTS_MAX).collect();
@@ -63,7 +63,7 @@ fn by_remedy<'a, 'b>(risks: &'a [Topic<'b>]) -> Vec<Vec<&'a Topic<'b>>> {
     groups
 }
 
-fn risk(topics: &[&Topic<'_>], view: &View, viewer: &Viewer) -> Markup {
+fn risk(topics: &[&Topic<'_>], view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         div class={ "notice " (Tone::Warn.class()) } {
@@ -76,7 +76,7 @@ fn risk(topics: &[&Topic<'_>], view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn causes(topic: &Topic<'_>, viewer: &Viewer) -> Markup {
+fn causes(topic: &Topic<'_>, viewer: &Viewer) -> Html {
     let l = viewer.language;
     folded(
         viewer,
@@ -88,7 +88,7 @@ fn causes(topic: &Topic<'_>, viewer: &Viewer) -> Markup {
     )
 }
 
-fn folded(viewer: &Viewer, items: Vec<Markup>) -> Markup {
+fn folded(viewer: &Viewer, items: Vec<Html>) -> Html {
     let (first, rest) = items.split_at(items.len().min(UNFOLDED_MAX));
     let count = rest.len();
     html! {
@@ -99,7 +99,7 @@ fn folded(viewer: &Viewer, items: Vec<Markup>) -> Markup {
     }
 }
 
-fn notice(topic: &Topic<'_>, view: &View, viewer: &Viewer) -> Markup {
+fn notice(topic: &Topic<'_>, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let is_problem = topic.severity > Severity::Notice;
     let tone = match topic.severity {
@@ -126,7 +126,7 @@ fn notice(topic: &Topic<'_>, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn reference(incident: &Incident, viewer: &Viewer) -> Markup {
+fn reference(incident: &Incident, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         p.report {
@@ -138,7 +138,7 @@ fn reference(incident: &Incident, viewer: &Viewer) -> Markup {
 }
 
 /// Refers to an incident without naming its cause, which may have been repaired.
-fn other_incident(incident: &Incident, viewer: &Viewer) -> Markup {
+fn other_incident(incident: &Incident, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let impact =
         (!incident.is_open() && incident.has_impact()).then(|| incident.brief(viewer.now_ms()).impact);
@@ -151,7 +151,7 @@ fn other_incident(incident: &Incident, viewer: &Viewer) -> Markup {
 }
 
 /// The health omits a silenced problem, so the overview states it.
-fn silences(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+fn silences(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     if snapshot.silenced.is_empty() {
         return html! {};
@@ -174,7 +174,7 @@ fn silences(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
 }
 
 /// The first steps, for a cluster without resources.
-fn first_steps(view: &View, viewer: &Viewer) -> Markup {
+fn first_steps(view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         section.panel.empty {
@@ -186,7 +186,7 @@ fn first_steps(view: &View, viewer: &Viewer) -> Markup {
             div.acts {
                 // The guided form needs more permissions than the generic one.
                 @let guided = act(viewer, view, &VIP_ADD, &[]);
-                @if guided.0.is_empty() {
+                @if crate::components::is_blank(&guided) {
                     (act_named(viewer, view, &CREATE, &[(AGENT, "ocf:heartbeat:IPaddr2"), (ID, "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
                 } @else { (guided) }
                 (act(viewer, view, &CREATE, &[]))

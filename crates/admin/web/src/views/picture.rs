@@ -1,6 +1,6 @@
 //! The picture of the cluster: the nodes side by side, with the addresses above them and the links below.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::health::{Level, Problem, Reason};
 use snapshot::{Node, NodeKind, Resource, Snapshot, State};
 
@@ -17,7 +17,7 @@ const STOPPED_MAX: usize = 12;
 /// The longest name of a node that fits on half of a phone's width.
 const SHORT_NAME_MAX: usize = 17;
 
-pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let services = snapshot.services();
     let mut stopped: Vec<_> =
@@ -47,11 +47,11 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     }
 }
 
-pub(super) fn more(l: Language, count: usize, filter: Filter) -> Markup {
+pub(super) fn more(l: Language, count: usize, filter: Filter) -> Html {
     link(&View::Resources(filter), &say!(l, "{count} more", "{count} más"))
 }
 
-fn caption(snapshot: &Snapshot, services: &[&Resource], viewer: &Viewer) -> Markup {
+fn caption(snapshot: &Snapshot, services: &[&Resource], viewer: &Viewer) -> Html {
     let l = viewer.language;
     let all = services.len();
     let started = services.iter().filter(|it| it.state == State::Running).count();
@@ -72,7 +72,7 @@ fn caption(snapshot: &Snapshot, services: &[&Resource], viewer: &Viewer) -> Mark
     }
 }
 
-fn addresses(l: Language, snapshot: &Snapshot, services: &[&Resource], node: &Node) -> Markup {
+fn addresses(l: Language, snapshot: &Snapshot, services: &[&Resource], node: &Node) -> Html {
     let here = services.iter().filter(|it| it.state == State::Running && runs_on(it, node));
     let held = here.flat_map(|it| snapshot.addresses_of(it).into_iter().map(move |address| (it, address)));
     html! {
@@ -86,7 +86,7 @@ fn addresses(l: Language, snapshot: &Snapshot, services: &[&Resource], node: &No
 }
 
 /// The links to a node, as the node that serves the page sees them, and as the other nodes have reported them.
-fn links(snapshot: &Snapshot, node: &Node, viewer: &Viewer) -> Markup {
+fn links(snapshot: &Snapshot, node: &Node, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let is_faulty = |number: u8| {
         let concerns = |it: &Problem| matches!(&it.reason, Reason::LinkDown { link, peer } if *link == number && (*peer == node.name || it.node.as_ref() == Some(&node.name)));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use cib_model::secrets::Secrets;
 use event_log::history::primitive_id;
-use maud::{Markup, html};
+use maud::{Html, html};
 use scheduler::{Settings, schedule};
 use simulate::why::{self, Answer};
 use snapshot::{Collection, Event, EventKind, Resource, Snapshot};
@@ -33,7 +33,7 @@ const ANSWERS_MAX: usize = 16;
 const NEIGHBOURS_MAX: usize = 12;
 const EVENTS_MAX: usize = 10;
 
-pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let snapshot = &running.snapshot;
     let id = cib_model::vip::resource_id(&running.cib, id);
@@ -105,7 +105,7 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
     }
 }
 
-fn configuration(l: Language, resource: &Resource, secrets: &Secrets) -> Markup {
+fn configuration(l: Language, resource: &Resource, secrets: &Secrets) -> Html {
     html! {
         (pairs(l.say("Parameters", "Parámetros"), &resource.shown_options(secrets)))
         (pairs(l.say("Meta attributes", "Metaatributos"), &resource.meta))
@@ -113,7 +113,7 @@ fn configuration(l: Language, resource: &Resource, secrets: &Secrets) -> Markup 
     }
 }
 
-fn members(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
+fn members(resource: &Resource, view: &View, viewer: &Viewer) -> Html {
     let (l, all) = (viewer.language, &resource.members);
     let title = match resource.collection {
         Collection::Group => {
@@ -140,7 +140,7 @@ fn members(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn operations(running: &Running, resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
+fn operations(running: &Running, resource: &Resource, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let configured = cib_model::resource::Resource::find(&running.cib, &resource.id);
     let mut own: Vec<_> = configured.into_iter().flat_map(|primitive| primitive.operations()).collect();
@@ -182,7 +182,7 @@ fn operations(running: &Running, resource: &Resource, view: &View, viewer: &View
 }
 
 /// The resource in the dependency graph; empty for a primitive without any dependency.
-fn neighbourhood(l: Language, running: &Running, id: &str) -> Markup {
+fn neighbourhood(l: Language, running: &Running, id: &str) -> Html {
     let around = Graph::new(running).around(id, NEIGHBOURS_MAX);
     let around =
         around.filter(|(part, _)| part.has_edges() || part.resources().any(|one| !one.members.is_empty()));
@@ -198,7 +198,7 @@ fn neighbourhood(l: Language, running: &Running, id: &str) -> Markup {
     }
 }
 
-fn since(viewer: &Viewer, resource: &Resource, events: &[&Event]) -> Markup {
+fn since(viewer: &Viewer, resource: &Resource, events: &[&Event]) -> Html {
     let [place] = resource.places.as_slice() else { return html! {} };
     let is_start = |event: &&&Event| {
         event.node == place.node
@@ -209,7 +209,7 @@ fn since(viewer: &Viewer, resource: &Resource, events: &[&Event]) -> Markup {
 }
 
 /// The actions that both the resource's page and its row in a list offer.
-pub(super) fn common_actions(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn common_actions(resource: &Resource, view: &View, viewer: &Viewer) -> Html {
     let own = |action| act_on(viewer, view, action, &resource.id);
     html! {
         @if resource.is_fence_device {
@@ -223,7 +223,7 @@ pub(super) fn common_actions(resource: &Resource, view: &View, viewer: &Viewer) 
     }
 }
 
-fn actions(resource: &Resource, parent: Option<&Resource>, view: &View, viewer: &Viewer) -> Markup {
+fn actions(resource: &Resource, parent: Option<&Resource>, view: &View, viewer: &Viewer) -> Html {
     let id = resource.id.as_str();
     let own = |action| act_on(viewer, view, action, id);
     let is_primitive = resource.collection == Collection::None;
@@ -255,7 +255,7 @@ fn actions(resource: &Resource, parent: Option<&Resource>, view: &View, viewer: 
 }
 
 /// The scheduler's reasons for the resource's placement.
-fn why(running: &Running, resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
+fn why(running: &Running, resource: &Resource, view: &View, viewer: &Viewer) -> Html {
     let options = Settings { now_s: viewer.now_s, zone: viewer.zone, ..Settings::default() };
     let decision = schedule(Arc::clone(&running.cib), &options).ok();
     let answers = decision.and_then(|decision| why::explain(&decision, &resource.id)).unwrap_or_default();
@@ -277,7 +277,7 @@ fn cause(l: Language, snapshot: &Snapshot, reason: &why::Reason) -> String {
 }
 
 /// The score on each node. Nodes with the same score and reasons share a line.
-fn placement(snapshot: &Snapshot, answer: &Answer, is_open: bool, view: &View, viewer: &Viewer) -> Markup {
+fn placement(snapshot: &Snapshot, answer: &Answer, is_open: bool, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let explanation = |group: &why::NodeGroup<'_>| {
         // The default score of zero explains nothing.

@@ -1,7 +1,7 @@
 //! The list of resources.
 
 use cib_model::secrets::Secrets;
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::{Collection, Resource, Snapshot, State};
 
 use super::resource::common_actions;
@@ -25,7 +25,7 @@ const PAGE_SIZE: usize = 25;
 /// The actions for the selected rows.
 static BULK_ACTIONS: [&Action; 4] = [&ENABLE_MANY, &DISABLE_MANY, &MANAGE_MANY, &UNMANAGE_MANY];
 
-pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let services =
         || snapshot.resources.iter().filter(|one| !one.is_fence_device && !snapshot.is_helper(one));
@@ -124,7 +124,7 @@ fn needs_attention(resource: &Resource) -> bool {
 }
 
 /// `folded` is the number of following rows that the style sheet hides until the user unfolds them.
-fn name_cell(l: Language, resource: &Resource, depth: usize, folded: usize, is_selectable: bool) -> Markup {
+fn name_cell(l: Language, resource: &Resource, depth: usize, folded: usize, is_selectable: bool) -> Html {
     let id = &resource.id;
     html! {
         th scope="row" class={ "in" (depth.min(3)) } {
@@ -135,7 +135,7 @@ fn name_cell(l: Language, resource: &Resource, depth: usize, folded: usize, is_s
     }
 }
 
-fn cells(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
+fn cells(resource: &Resource, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let actions = [common_actions(resource, view, viewer), act_on(viewer, view, &DELETE, &resource.id)];
     html! {

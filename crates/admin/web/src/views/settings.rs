@@ -3,7 +3,7 @@
 use base::iso8601::Moment;
 use cib_model::ClusterOptions;
 use cib_model::properties::{self, PROPERTIES, Property, Use};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::actions::Action;
 use crate::actions::cluster::{
@@ -97,7 +97,7 @@ fn rows<'a>(running: &'a Running, options: &'a ClusterOptions, viewer: &Viewer) 
     known.into_iter().map(row).chain(custom).collect()
 }
 
-pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let (l, snapshot) = (viewer.language, &running.snapshot);
     let options = ClusterOptions::of(&running.cib, Moment { epoch_s: viewer.now_s, zone: viewer.zone });
     let mut rows = rows(running, &options, viewer);
@@ -145,12 +145,12 @@ pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &V
     }
 }
 
-fn edit(action: &Action, name: &str, value: &str, view: &View, viewer: &Viewer) -> Markup {
+fn edit(action: &Action, name: &str, value: &str, view: &View, viewer: &Viewer) -> Html {
     let value = if base::shown_value(name, value) == value { value } else { "" };
     act_named(viewer, view, action, &[(NAME, name), (VALUE, value)], viewer.language.say("Edit", "Editar"))
 }
 
-fn table(rows: &[&Row<'_>], view: &View, viewer: &Viewer) -> Markup {
+fn table(rows: &[&Row<'_>], view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let (value, default) = (l.say("Value", "Valor"), l.say("Default", "Predeterminado"));
     html! {
@@ -172,13 +172,7 @@ fn table(rows: &[&Row<'_>], view: &View, viewer: &Viewer) -> Markup {
     }
 }
 
-fn defaults(
-    action: &Action,
-    title: &str,
-    pairs: &[(String, String)],
-    view: &View,
-    viewer: &Viewer,
-) -> Markup {
+fn defaults(action: &Action, title: &str, pairs: &[(String, String)], view: &View, viewer: &Viewer) -> Html {
     html! {
         section.panel {
             h2 { (title) }

@@ -1,6 +1,6 @@
 //! The pages for a node whose cluster is stopped, and for one that belongs to no cluster.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::actions::cluster::{SETUP, START_ALL};
 use crate::actions::fields::{NODE, NODES};
@@ -9,7 +9,7 @@ use crate::actions::virtual_ip::{HOSTS, VIP_SETUP};
 use crate::components::{act, act_named, link};
 use crate::{Filter, Form, Panel, Stopped, View, Viewer, panel};
 
-pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup {
+pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     if stopped.is_hidden {
         return html! {
@@ -44,7 +44,7 @@ pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup
     }
 }
 
-pub(crate) fn new(view: &View, viewer: &Viewer) -> Markup {
+pub(crate) fn new(view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let mut form = Form::default();
     form.set(HOSTS.name, &viewer.here);

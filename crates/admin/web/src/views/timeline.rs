@@ -6,7 +6,7 @@ use base::Role;
 use event_log::history::{
     Availability, Failover, GapReason, Interval, ResourceHistory, Run, Status, Summary, duration,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::history::{EventLog, Severity};
 use snapshot::{Event, EventKind, Snapshot};
 
@@ -61,10 +61,10 @@ struct Chart<'a> {
     scale: Scale,
     nodes: Vec<&'a str>,
     /// The background of every row.
-    gaps: Markup,
+    gaps: Html,
 }
 
-pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         div.title { h1 { (l.say("History", "Historial")) } }
@@ -76,7 +76,7 @@ pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: 
     }
 }
 
-fn content(snapshot: &Snapshot, log: &EventLog, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+fn content(snapshot: &Snapshot, log: &EventLog, filter: &Filter, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let periods = [
         ("hour", l.say("Last hour", "Última hora")),
@@ -175,7 +175,7 @@ impl<'a> Chart<'a> {
         time.within(Interval { to_ms: self.viewer.now_ms(), ..self.scale.0 })
     }
 
-    fn legend(&self) -> Markup {
+    fn legend(&self) -> Html {
         let l = self.viewer.language;
         let item = |class: &str, text: &str| html! { li { svg width="14" height="14" aria-hidden="true" { rect class=(class) width="14" height="14" rx="3" {} } (text) } };
         html! {
@@ -191,7 +191,7 @@ impl<'a> Chart<'a> {
         }
     }
 
-    fn axis(&self) -> Markup {
+    fn axis(&self) -> Html {
         let (from_s, to_s) = (self.scale.0.from_ms / 1_000 + 1, self.scale.0.to_ms / 1_000);
         let step_s = TICK_STEPS_S
             .into_iter()
@@ -218,7 +218,7 @@ impl<'a> Chart<'a> {
     }
 
     /// One row each for failures, fencing and configuration changes.
-    fn events(&self, log: &EventLog) -> Markup {
+    fn events(&self, log: &EventLog) -> Html {
         let l = self.viewer.language;
         type Row<'a> = (&'a str, &'a str, &'a str, &'a str, fn(&Event) -> bool);
         let rows: [Row<'_>; 3] = [
@@ -264,7 +264,7 @@ impl<'a> Chart<'a> {
         }
     }
 
-    fn row(&self, figures: &Availability, history: &ResourceHistory) -> Markup {
+    fn row(&self, figures: &Availability, history: &ResourceHistory) -> Html {
         let l = self.viewer.language;
         let cell = |label: &str, text: String| html! { td.number data-label=(label) { (text) } };
         let optional = |ms| if ms == 0 { "–".into() } else { duration(ms) };
@@ -280,7 +280,7 @@ impl<'a> Chart<'a> {
         }
     }
 
-    fn bars(&self, history: &ResourceHistory) -> Markup {
+    fn bars(&self, history: &ResourceHistory) -> Html {
         let (l, scale) = (self.viewer.language, self.scale);
         let mut runs: Vec<Run> = history
             .runs
@@ -362,7 +362,7 @@ fn merged(scale: Scale, times: impl Iterator<Item = Interval>) -> Vec<Interval> 
     all
 }
 
-fn failovers(summary: &Summary<'_>, viewer: &Viewer) -> Markup {
+fn failovers(summary: &Summary<'_>, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let downtime = l.say("Longest downtime", "Inactividad máxima");
     let row = |one: &Failover| {
@@ -392,7 +392,7 @@ fn failovers(summary: &Summary<'_>, viewer: &Viewer) -> Markup {
 }
 
 /// The gaps, and the definition of the figures.
-fn coverage(summary: &Summary<'_>, viewer: &Viewer) -> Markup {
+fn coverage(summary: &Summary<'_>, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         section.panel {

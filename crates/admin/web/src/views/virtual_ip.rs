@@ -1,7 +1,7 @@
 //! A virtual IP as one service.
 
 use cib_model::vip::VirtualIp;
-use maud::{Markup, html};
+use maud::{Html, html};
 use snapshot::{Change, Event, EventKind, Node, NodeKind};
 
 use crate::actions::fields::{NODE, RESOURCE};
@@ -21,7 +21,7 @@ pub(super) fn is_own_check(vip: &VirtualIp<'_>, event: &Event) -> bool {
 }
 
 /// Its nodes with their checks, and its moves.
-pub(super) fn render(running: &Running, vip: &VirtualIp<'_>, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, vip: &VirtualIp<'_>, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let id = vip.leader.id();
     let nodes = running.snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member);
@@ -90,7 +90,7 @@ fn moves<'a>(vip: &VirtualIp<'_>, events: &'a [Event]) -> Vec<Move<'a>> {
     found
 }
 
-fn row(running: &Running, vip: &VirtualIp<'_>, node: &Node, view: &View, viewer: &Viewer) -> Markup {
+fn row(running: &Running, vip: &VirtualIp<'_>, node: &Node, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let id = vip.leader.id();
     let is_holder =

@@ -1,13 +1,13 @@
 //! Self-fencing with SBD.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::actions::fencing::{SBD_DISABLE, SBD_ENABLE};
 use crate::components::{act, pill, tabs};
 use crate::phrases::Tone;
 use crate::{Language, View, Viewer, Watchdog};
 
-pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
+pub(crate) fn render(view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let is_on = viewer.watchdogs.iter().any(|node| node.is_enabled || node.runs);
     html! {

@@ -59,7 +59,7 @@ impl Shared {
         };
         let zone = Offset::from_seconds(offset_s).map_or(TimeZone::UTC, TimeZone::fixed);
         let now = jiff::Timestamp::from_second(self.now.wall_s).unwrap_or_default();
-        now.to_zoned(zone).strftime("%a %b %e %H:%M:%S %Y").to_string()
+        now.to_zoned_datetime(zone).strftime("%a %b %e %H:%M:%S %Y").to_string()
     }
 }
 

@@ -1,6 +1,6 @@
 //! The period to which the history is restricted.
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 
 use super::HistoryError;
 use crate::Error;
@@ -20,14 +20,15 @@ impl Period {
 }
 
 /// Parses an age, a date with an optional time, or a time of today.
-fn parse(text: &str, now: &Zoned) -> Result<i64, HistoryError> {
+fn parse(text: &str, now: &ZonedDateTime) -> Result<i64, HistoryError> {
     crate::levels::time::parse(text, now)
         .map(Timestamp::as_millisecond)
         .ok_or_else(|| HistoryError::BadTime(text.into()))
 }
 
 pub(super) fn format(at_ms: i64) -> String {
-    let time = Timestamp::from_millisecond(at_ms).unwrap_or_default().to_zoned(sys::clock::zone().clone());
+    let time =
+        Timestamp::from_millisecond(at_ms).unwrap_or_default().to_zoned_datetime(sys::clock::zone().clone());
     time.strftime("%Y-%m-%d %H:%M:%S%.3f").to_string()
 }
 
@@ -50,7 +51,8 @@ mod tests {
 
     #[test]
     fn times_are_ages_dates_or_times_of_today() {
-        let now = "2026-03-01T12:00:00Z".parse::<Timestamp>().unwrap().to_zoned(jiff::tz::TimeZone::UTC);
+        let now =
+            "2026-03-01T12:00:00Z".parse::<Timestamp>().unwrap().to_zoned_datetime(jiff::tz::TimeZone::UTC);
         let minutes_ago =
             |text| parse(text, &now).map(|at_ms| (now.timestamp().as_millisecond() - at_ms) / 60_000);
         for (text, minutes) in [
