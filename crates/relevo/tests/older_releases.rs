@@ -16,3 +16,8 @@ fn from_0_2_0() {
 fn from_0_3_0() {
     upgrade_from("0.3.0");
 }
+
+#[test]
+fn from_0_4_0() {
+    upgrade_from("0.4.0");
+}

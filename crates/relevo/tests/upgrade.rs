@@ -52,18 +52,7 @@ const SAME_STATUS: &[&str] = &[
 ];
 
 /// The announced changes to what commands write, since the newest release: the end of an id, its former value and its new one.
-const NEW_VALUES: &[(&str, &str, &str)] = &[
-    // The hold time of a new virtual IP's link is that of the automatic timeout. `rise` counts intervals of that length.
-    ("-link-instance_attributes-interval_ms", "500", "2500"),
-    ("-link-instance_attributes-rise", "5", "2"),
-];
-
-/// The ends of the ids that commands no longer write: a virtual IP stores only an interface that the user has named.
-const DROPPED_IDS: &[&str] = &[
-    "-instance_attributes-nic",
-    "-link-instance_attributes-interface",
-    "-link-instance_attributes-configured",
-];
+const NEW_VALUES: &[(&str, &str, &str)] = &[];
 
 struct Release {
     program: PathBuf,
@@ -354,10 +343,6 @@ fn written_configurations(program: &Path) -> Option<Vec<String>> {
 fn with_new_values(configuration: &str) -> String {
     let mut updated = String::new();
     for line in configuration.split_inclusive('\n') {
-        if line.contains("value=\"eth0") && DROPPED_IDS.iter().any(|id| line.contains(&format!("{id}\""))) {
-            continue;
-        }
-
         match NEW_VALUES.iter().find(|(id, ..)| line.contains(&format!("{id}\""))) {
             Some((_, former, new)) => {
                 updated += &line.replace(&format!("value=\"{former}\""), &format!("value=\"{new}\""));
