@@ -74,7 +74,7 @@ impl rustyline::completion::Completer for Helper {
 impl Highlighter for Helper {
     /// Colours the leading words that name levels and a command.
     fn highlight<'l>(&self, line: &'l str, _: usize) -> Cow<'l, str> {
-        let mut level = Some(self.context.level()).filter(|_| self.colours && self.head.is_empty());
+        let mut level = (self.colours && self.head.is_empty()).then(|| self.context.level());
         let paint = |part: &str| {
             if part.trim().is_empty() {
                 return part.to_string();

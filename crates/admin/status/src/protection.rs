@@ -116,7 +116,7 @@ fn devices(cluster: &ClusterState) -> Vec<Device> {
             id: rsc.configured_id().to_string(),
             nodes: match &host_check_gap {
                 Some(_) => Some(Vec::new()),
-                None => Some(nodes).filter(|_| is_static && has_list),
+                None => (is_static && has_list).then_some(nodes),
             },
             host_check_gap,
             missing_ports: MissingPorts::default(),

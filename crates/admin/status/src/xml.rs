@@ -388,10 +388,10 @@ impl Out<'_> {
                 );
                 let threshold = self.cluster.resource(of.rsc).migration_threshold.value().to_string();
                 self.set(entry, "migration-threshold", Some(&threshold));
-                let count = Some(of.fail_count.to_string()).filter(|_| of.fail_count > 0);
+                let count = (of.fail_count > 0).then(|| of.fail_count.to_string());
                 self.set(entry, "fail-count", count.as_deref());
                 let last = sections::local_time(self.cluster, of.last_failure_s);
-                self.set(entry, "last-failure", Some(&*last).filter(|_| of.last_failure_s > 0));
+                self.set(entry, "last-failure", (of.last_failure_s > 0).then_some(&*last));
                 if operations {
                     of.ops.iter().for_each(|op| self.operation(entry, *op));
                 }

@@ -156,10 +156,8 @@ fn decode(id: i32, bytes: &[u8]) -> Result<Option<VoteQuorumEvent>, Error> {
     match id {
         3 => {
             let list = reader.u32_list(48, reader.u32(40)?.saturating_mul(2))?;
-            let nodes = list.chunks_exact(2).filter_map(|pair| match pair {
-                [node, state] => Some((NodeId(*node), NodeState::from_raw(*state))),
-                _ => None,
-            });
+            let nodes =
+                list.as_chunks().0.iter().map(|&[node, state]| (NodeId(node), NodeState::from_raw(state)));
             Ok(Some(VoteQuorumEvent::Quorum {
                 quorate: reader.u32(24)? != 0,
                 context: reader.u64(32)?,

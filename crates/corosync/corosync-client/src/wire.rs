@@ -59,7 +59,7 @@ impl<'a> Reader<'a> {
     pub(crate) fn u32_list(self, at: usize, count: u32) -> Result<Vec<u32>, Error> {
         let length = (count as usize).checked_mul(4).ok_or(Error::Protocol(self.what))?;
         let field = self.bytes(at, length)?;
-        Ok(field.chunks_exact(4).filter_map(|c| c.try_into().ok().map(u32::from_ne_bytes)).collect())
+        Ok(field.as_chunks().0.iter().copied().map(u32::from_ne_bytes).collect())
     }
 }
 

@@ -156,7 +156,7 @@ impl Settings {
     /// The detail log file; `None` if disabled.
     pub fn log_file(&self) -> Option<&Path> {
         let path = self.text("logfile").unwrap_or(LOG_FILE);
-        Some(Path::new(path)).filter(|_| !path.eq_ignore_ascii_case("none") && path != "/dev/null")
+        (!path.eq_ignore_ascii_case("none") && path != "/dev/null").then(|| Path::new(path))
     }
 
     pub fn log_facility(&self) -> &str {

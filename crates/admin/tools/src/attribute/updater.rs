@@ -104,7 +104,7 @@ fn updater(parsed: &Parsed) -> Result<(), ExitCode> {
     let mut attributes = session::attributes("attrd_updater").map_err(failed)?;
     match command {
         "refresh" => attributes.refresh().map_err(failed),
-        "query" => query(&mut attributes, name, Some(node).filter(|_| !parsed.has("all"))),
+        "query" => query(&mut attributes, name, (!parsed.has("all")).then_some(node)),
         _ => change(&mut attributes, parsed, command, name, node),
     }
 }

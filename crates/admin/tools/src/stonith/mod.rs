@@ -173,7 +173,7 @@ impl Job {
         };
         match self.command {
             "list-registered" | "list" => {
-                let target = Some(value).filter(|_| self.command == "list");
+                let target = (self.command == "list").then_some(value);
                 let devices = fencer.devices(target, self.timeout_s);
                 let devices = devices.map_err(|e| failed("Failed to list registered devices", &e))?;
                 items("Registered fence devices", "fence device", &devices);

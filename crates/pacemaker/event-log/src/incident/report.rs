@@ -264,7 +264,7 @@ fn impact(outage: &Outage, bound: Bound, now_ms: i64) -> String {
 impl Serialize for Incident {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let outage = |outage: &Outage| {
-            let end_ms = Some(outage.time.to_ms).filter(|_| !outage.is_ongoing() && !outage.is_unobserved);
+            let end_ms = (!outage.is_ongoing() && !outage.is_unobserved).then_some(outage.time.to_ms);
             json!({
                 "resource": outage.resource, "from_node": outage.from_node, "to_node": outage.to_node,
                 "began_ms": outage.time.from_ms, "ended_ms": end_ms, "is_ongoing": outage.is_ongoing(),

@@ -68,7 +68,7 @@ fn every_change_restarts_the_transition_delay() {
 #[test]
 fn a_shutdown_that_is_blocked_is_escalated() {
     let mut cluster = Cluster::running(&on_n2("shutdown-escalation=30s", &primitive("A", "")));
-    cluster.script = |call| (Some(1).filter(|_| call.label() == "stop"), 0);
+    cluster.script = |call| ((call.label() == "stop").then_some(1), 0);
     cluster.tell(NodeId(2), Input::ShutdownRequest);
     cluster.wait(29_000);
     assert!(!cluster.has_noted(NodeId(2), "Leave"));

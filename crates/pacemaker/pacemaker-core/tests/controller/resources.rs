@@ -34,7 +34,7 @@ fn a_parameter_changed_in_maintenance_mode_restarts_nothing_after_a_refresh() {
 fn a_cleanup_forgets_a_wrong_parameter() {
     let mut cluster = Cluster::new(&on_n2("", &primitive("A", "")));
     cluster.script =
-        |call| (Some(6).filter(|_| call.parameter("key") == Some("old") && call.label() != "probe"), 0);
+        |call| ((call.parameter("key") == Some("old") && call.label() != "probe").then_some(6), 0);
     cluster.form(&[NodeId(1), NodeId(2), NodeId(3)]);
     cluster.wait(1_000);
     cluster.modify("resources", NEW_KEY);
@@ -45,7 +45,7 @@ fn a_cleanup_forgets_a_wrong_parameter() {
 #[test]
 fn a_cleanup_that_arrives_in_two_steps_probes_before_it_starts() {
     let mut cluster = Cluster::new(&on_n2("", &primitive("A", "")));
-    cluster.script = |call| (Some(1).filter(|_| call.node == NodeId(2) && call.label() == "start"), 0);
+    cluster.script = |call| ((call.node == NodeId(2) && call.label() == "start").then_some(1), 0);
     cluster.form(&[NodeId(1), NodeId(2), NodeId(3)]);
     cluster.wait(1_000);
     cluster.script = |_| (None, 0);

@@ -158,13 +158,13 @@ fn add(directory: &Path, file: &mut Option<File>, text: &str) -> io::Result<()> 
 fn open(directory: &Path, path: &PathBuf) -> io::Result<File> {
     cluster_files::directory(directory, DIRECTORY_MODE)?;
     let mut file = cluster_files::append(path, FILE_MODE)?;
-    let mut last = [b'\n'];
+    let mut last = *b"\n";
     if let Ok(mut whole) = File::open(path)
         && whole.seek(SeekFrom::End(-1)).is_ok()
     {
         whole.read_exact(&mut last)?;
     }
-    if last != [b'\n'] {
+    if last != *b"\n" {
         file.write_all(b"\n")?;
     }
     Ok(file)

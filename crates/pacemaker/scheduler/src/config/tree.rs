@@ -249,7 +249,7 @@ pub(super) fn link_node(config: &mut Configuration, resource: ResourceIdx) {
         && let Some(node) = config.node_named(&config.resources[resource].id)
     {
         config.resources[resource].remote_node = Some(node);
-        config.nodes[node].connection = Some(resource).filter(|_| !config.nodes[node].is_cluster_node());
+        config.nodes[node].connection = (!config.nodes[node].is_cluster_node()).then_some(resource);
     }
 }
 
