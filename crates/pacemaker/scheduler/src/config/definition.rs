@@ -27,6 +27,12 @@ impl Agent {
         self.class.as_ref().is_some_and(|own| own.eq_ignore_ascii_case(class))
     }
 
+    /// Whether it runs the commands of a virtual IP.
+    pub(super) fn is_hook(&self) -> bool {
+        let names = [&self.class, &self.provider, &self.kind].map(Option::as_deref);
+        cib_model::vip::Part::Hook.agent().split(':').map(Some).eq(names)
+    }
+
     /// Makes the agent visible to rules.
     pub(super) fn visible_in<'a>(&'a self, input: RuleInput<'a>) -> RuleInput<'a> {
         RuleInput {

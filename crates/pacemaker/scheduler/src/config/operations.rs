@@ -241,6 +241,8 @@ impl<'a> Call<'a> {
         match written.get("on-fail") {
             // Deleting a history does not touch the service, so there is nothing to recover.
             _ if *self.task == Task::LrmDelete => Some("ignore"),
+            // A failed --on-loss is ignored. It must not fence the node once the hook has been deleted with its operations.
+            None if *self.task == Task::Stop && self.definition.agent.is_hook() => Some("ignore"),
             None if *self.task == Task::Demote => self
                 .monitors()
                 .filter(|op| op.monitors_promoted_role())

@@ -203,6 +203,20 @@ fn assert_sequence(schedule: &Schedule, labels: &[&str]) {
 }
 
 #[test]
+fn the_failed_stop_of_a_deleted_hook_fences_no_node() {
+    let with_agent = |agent: &str| {
+        let mut example = Example { options: "fencing-enabled=true", ..Example::default() };
+        example = example.primitive("vip", "").recorded("deleted", 1, "start=0@1 stop=1@2");
+        example.resources += "<primitive id='power' class='stonith' type='fence_x'/>";
+        example.history[0] = example.history[0].replace(AGENT, agent);
+        example.state().nodes().any(|(_, node)| node.unclean)
+    };
+
+    assert!(with_agent(AGENT));
+    assert!(!with_agent("class='ocf' provider='relevo' type='vip-hook'"));
+}
+
+#[test]
 fn a_dependent_restarts_with_a_failed_resource() {
     let example = Example::default().primitive("db", "").primitive("web", "").order("db", "web");
     let schedule = example.started("db", 1, 1).started("web", 1, 0).schedule();
