@@ -5,10 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use base::Score;
 use cib_model::fast_hash::FastMap;
 
 use super::needs::{Need, Scope};
 use super::{Phase, Step};
+use crate::placement::Placement;
 use crate::requirements::Bond;
 use crate::{ClusterState, ResourceIdx};
 
@@ -48,7 +50,7 @@ enum Substitute {
     Alternative,
 }
 
-pub(super) fn inherit<'a>(state: &ClusterState, direct: &[Need<'a>]) -> Inherited<'a> {
+pub(super) fn inherit<'a>(state: &ClusterState, placement: &Placement, direct: &[Need<'a>]) -> Inherited<'a> {
     let orderings = direct.iter().filter(|need| {
         !matches!(need.bond, Bond::Colocation(_))
             && need.dependent.phase.raises_role()
@@ -63,19 +65,32 @@ pub(super) fn inherit<'a>(state: &ClusterState, direct: &[Need<'a>]) -> Inherite
         }
     }
 
+    let deserted = direct.iter().filter(|need| is_deserted(state, placement, need));
+    let deserted = deserted.map(|need| (need.dependent, need.prerequisite.resource)).collect();
+
     let mut inherited = Inherited::default();
     if !of_unmanaged.is_empty() {
         for need in orderings.filter(|need| state.is_controlled(need.dependent.resource)) {
-            follow(state, &of_unmanaged, need, &mut inherited);
+            follow(state, &of_unmanaged, &deserted, need, &mut inherited);
         }
     }
     inherited
+}
+
+/// Whether an unmanaged primitive must run beside a primitive or group that is placed elsewhere. It cannot follow, so a start of
+/// that prerequisite does not serve its dependents: the directory would be mounted on another node than the export.
+fn is_deserted(state: &ClusterState, placement: &Placement, need: &Need<'_>) -> bool {
+    let (Bond::Colocation(index), Scope::SameNode(None)) = (need.bond, need.scope) else { return false };
+    placement.colocation(index).score > Score::ZERO
+        && !state.is_controlled(need.dependent.resource)
+        && state.config.instances(state.config.top(need.prerequisite.resource)).is_empty()
 }
 
 /// Follows one need through any number of unmanaged primitives.
 fn follow<'a>(
     state: &ClusterState,
     of_unmanaged: &FastMap<Step, Vec<&Need<'a>>>,
+    deserted: &BTreeSet<(Step, ResourceIdx)>,
     own: &Need<'a>,
     inherited: &mut Inherited<'a>,
 ) {
@@ -90,7 +105,10 @@ fn follow<'a>(
 
         for need in of_unmanaged.get(&passage.step).into_iter().flatten() {
             let scope = match need.scope {
-                Scope::SameNode(_) if passage.substitute != Substitute::None => Scope::Any,
+                Scope::SameNode(_) | Scope::Any if passage.substitute != Substitute::None => Scope::Any,
+                Scope::Any if deserted.contains(&(need.dependent, need.prerequisite.resource)) => {
+                    Scope::SameNode(None)
+                }
                 scope => scope,
             };
             let trigger = need.trigger.filter(|_| passage.restarts);

@@ -78,7 +78,7 @@ pub(super) fn collect<'a>(
         }
     }
 
-    let inherited = indirect::inherit(state, &collector.needs);
+    let inherited = indirect::inherit(state, placement, &collector.needs);
     collector.needs.extend(inherited.needs);
 
     for &primitive in placement.decision_order() {

@@ -58,6 +58,22 @@ fn no_member_runs_above_a_failed_one_that_an_unmanaged_one_holds() {
     }
 }
 
+/// Pacemaker does not start `export` in this transition either.
+#[test]
+fn nothing_starts_above_an_unmanaged_resource_whose_colocated_prerequisite_has_left() {
+    let stack = |example: Example| {
+        let example =
+            example.running("daemon", "is-managed=false").order("fs", "daemon").order("daemon", "export");
+        example.colocate("daemon", "fs").colocate("export", "daemon").ban("fs", "n1")
+    };
+
+    let leaving = stack(Example::default().running("fs", "").running("export", ""));
+    assert_eq!(calls(&leaving.schedule()), ["start fs n2", "stop export n1", "stop fs n1"]);
+
+    let left = stack(Example::default().primitive("fs", "").started("fs", 2, 0).primitive("export", ""));
+    assert_eq!(calls(&left.schedule()), [""; 0]);
+}
+
 #[test]
 fn an_asymmetrical_ordering_passes_no_restart_on() {
     let example = Example::default().primitive("fs", "").recorded("fs", 1, FAILED);
