@@ -162,6 +162,12 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
             continue;
         }
         let mut preferred = preference(board, unit, path, outlook);
+        if unit.role().is_some()
+            && board.placement.colocations[path.first].primary_role == Some(Role::Unpromoted)
+        {
+            let attraction = attraction_of_reader(board, unit, follower, preferred);
+            preferred = scores.combine(&attraction, |own, theirs| own.and(theirs.max(Some(Score::ZERO))));
+        }
 
         // A follower that is unmanaged or blocked cannot come along, and may use the unit where it is. Its own followers still count.
         let is_immobile = is_held || board.placement.possible.is_fixed(follower);
@@ -393,23 +399,31 @@ fn has_influence(board: &Board<'_>, colocation: &Colocation, primary: Unit) -> b
     colocation.influence || board.state.resource_state(primary.resource()).active_on.is_empty()
 }
 
-/// A follower's own score on each node of the unit.
-fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Scores {
-    let follower = path.last.other;
-    let remaining = remaining_scores(board, unit, path, outlook);
-    let mut scores = remaining.unwrap_or_else(|| board.own_scores[follower.resource()].clone());
+/// The scores with which a follower of the unpromoted role attracts the promotion; as with Pacemaker, only positive ones count.
+/// Merely running on a node attracts nothing, or the promotion would chase the follower from node to node without end.
+fn attraction_of_reader(board: &Board<'_>, promoted: Unit, follower: Unit, mut scores: Scores) -> Scores {
+    if !has_role(board, promoted) {
+        return scores;
+    }
+    if board.placement.possible.is_fixed(follower) {
+        return Scores::default();
+    }
 
-    // The stickiness of a dependent of the unpromoted role would draw the promotion after it, from node to node without end.
-    if unit.role().is_some()
-        && board.placement.colocations[path.first].primary_role == Some(Role::Unpromoted)
-        && has_role(board, unit)
-        && let Some(current) = board.current_node(follower.resource())
+    if let Some(current) = board.current_node(follower.resource())
         && let Some(stickiness) = board.placement.tables[follower.resource()]
             .steps(current)
             .find(|step| step.reason == ScoreReason::Stickiness)
     {
         scores.set(current, stickiness.from);
     }
+    scores
+}
+
+/// A follower's own score on each node of the unit.
+fn preference(board: &Board<'_>, unit: Unit, path: Path, outlook: Outlook) -> Scores {
+    let follower = path.last.other;
+    let remaining = remaining_scores(board, unit, path, outlook);
+    let mut scores = remaining.unwrap_or_else(|| board.own_scores[follower.resource()].clone());
 
     // If the first member of a group cannot run, the ban that the others share with it must not cause a switchover.
     let colocation = &board.placement.colocations[path.last.colocation];

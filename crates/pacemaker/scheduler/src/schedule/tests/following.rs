@@ -151,6 +151,21 @@ fn the_preference_of_a_dependent_of_the_unpromoted_role_counts_for_the_promotion
     assert!(has(&with_reader("").prefer("reader", "n2").schedule(), "db_promote_0 n2"));
 }
 
+#[test]
+fn the_ban_of_a_dependent_of_the_unpromoted_role_neither_causes_nor_prevents_a_switchover() {
+    assert_eq!(calls(&with_reader("").ban("reader", "n1").schedule()), [""; 0]);
+
+    let example =
+        Example::default().with_promotable("db", [5, 1000]).primitive("reader", "").ban("reader", "n2");
+    let example = example.colocate_with("reader", "db-clone", "score='INFINITY' with-rsc-role='Unpromoted'");
+    assert!(has(&example.schedule(), "db_promote_0 n2"));
+}
+
+#[test]
+fn an_unmanaged_dependent_of_the_unpromoted_role_causes_no_switchover() {
+    assert_eq!(calls(&with_reader("is-managed=false").schedule()), [""; 0]);
+}
+
 /// Pacemaker promotes the instance beside the dependent, moves the dependent away, and repeats both without end.
 #[test]
 fn the_stickiness_of_a_dependent_of_the_unpromoted_role_causes_no_switchover() {
