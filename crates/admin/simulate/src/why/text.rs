@@ -363,6 +363,37 @@ mod tests {
     }
 
     #[test]
+    fn a_running_unmanaged_resource_is_no_root_cause() {
+        let primitive = |id: &str, name: &str, value: &str| {
+            format!(
+                "<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'><meta_attributes id='{id}-m'>\
+                 <nvpair id='{id}-p' name='{name}' value='{value}'/></meta_attributes></primitive>"
+            )
+        };
+        let resources = primitive("fs", "target-role", "Stopped")
+            + &primitive("daemon", "is-managed", "false")
+            + &primitive("export", "priority", "0");
+        let cib = format!(
+            "<cib validate-with='pacemaker-3.9' have-quorum='1'><configuration><crm_config>\
+             <cluster_property_set id='o'><nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set>\
+             </crm_config><nodes><node id='1' uname='alpha'/></nodes><resources>{resources}</resources><constraints>\
+             <rsc_order id='y' first='fs' then='daemon'/><rsc_order id='z' first='daemon' then='export'/>\
+             </constraints></configuration><status>\
+             <node_state id='1' uname='alpha' in_ccm='true' crmd='online' join='member' expected='member'><lrm><lrm_resources>\
+             <lrm_resource id='daemon' class='ocf' provider='pacemaker' type='Dummy'><lrm_rsc_op id='daemon_last_0' \
+             operation='start' interval='0' call-id='1' op-status='0' rc-code='0' transition-key='1:1:0:dc'/></lrm_resource>\
+             </lrm_resources></lrm></node_state></status></cib>"
+        );
+        let schedule =
+            scheduler::schedule(xml::Document::parse(&cib).unwrap(), &scheduler::Settings::default())
+                .unwrap();
+
+        let text =
+            super::answer(&crate::why::explain(&schedule, "export").unwrap()[0], None, &Diagnosis::default());
+        assert!(text.contains("pcs resource enable fs") && !text.contains("unmanaged"), "{text}");
+    }
+
+    #[test]
     fn a_blocked_promotion_is_not_shown_as_chosen() {
         let cib = "<cib validate-with='pacemaker-3.9' have-quorum='1'><configuration><crm_config>\
             <cluster_property_set id='o'><nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set>\

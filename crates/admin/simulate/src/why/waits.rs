@@ -159,7 +159,7 @@ fn describe(schedule: &Schedule, step: Step, delayed: Phase) -> Reason {
     match schedule.plan.obstacle(step) {
         Some(Obstacle::NoQuorum) => no_quorum(false),
         Some(Obstacle::QuorumFreeze) => no_quorum(true),
-        Some(Obstacle::Awaits(first)) => ordered_after(state, first),
+        Some(Obstacle::Awaits(first)) => ordered_after(state, beyond_unmanaged(schedule, first)),
         Some(Obstacle::NoPartner(first)) => no_partner(schedule, first),
         Some(Obstacle::Colocation(index)) => colocated_with(state, schedule.placement.colocation(index)),
         Some(Obstacle::Node(node) | Obstacle::Unprobed(node)) => unreachable(state, node, delayed),
@@ -185,6 +185,23 @@ fn describe(schedule: &Schedule, step: Step, delayed: Phase) -> Reason {
     }
 }
 
+/// The step that an ordering really waits for. A running unmanaged resource only passes the lack of its own prerequisite on.
+fn beyond_unmanaged(schedule: &Schedule, first: Step) -> Step {
+    let Schedule { state, plan, .. } = schedule;
+    let is_passive = |part| {
+        !state.is_controlled(part) && state.is_running(part) && state.resource_state(part).blocked.is_none()
+    };
+    let earlier = |later: &Step| {
+        let mut parts = state.config.primitives(later.resource);
+        let obstructed = parts.find(|part| plan.obstacle(later.phase.of(*part)).is_some())?;
+        match plan.obstacle(later.phase.of(obstructed))? {
+            Obstacle::Awaits(step) if later.phase.raises_role() && is_passive(obstructed) => Some(step),
+            _ => None,
+        }
+    };
+    std::iter::successors(Some(first), earlier).take(CHAIN_MAX).last().unwrap_or(first)
+}
+
 fn unrunnable(phase: Phase, text: &str) -> Reason {
     Reason::new(
         text,
@@ -208,15 +225,21 @@ fn unreachable(state: &ClusterState, node: NodeIdx, delayed: Phase) -> Reason {
     unrunnable(delayed, &format!("{} is {condition}", state.node_name(node)))
 }
 
-/// An interleaved prerequisite has no suitable instance on the node.
+/// An interleaved prerequisite has no suitable instance on the node, or a prerequisite has left an unmanaged resource behind.
 pub(super) fn no_partner(schedule: &Schedule, first: ResourceIdx) -> Reason {
     let start = Phase::Start.of(first);
     if schedule.plan.obstacle(start).is_some() {
         return ordered_after(&schedule.state, start);
     }
     let id = &schedule.state.resource(first).id;
-    let text =
-        format!("it is interleaved with {id}, which has no instance on its node that satisfies the ordering");
+    let config = &schedule.state.config;
+    let text = if config.instances(config.top(first)).is_empty() {
+        format!(
+            "it is ordered after an unmanaged resource that needs {id} on its own node, but {id} is placed elsewhere"
+        )
+    } else {
+        format!("it is interleaved with {id}, which has no instance on its node that satisfies the ordering")
+    };
     unrunnable(Phase::Start, &text)
 }
 
