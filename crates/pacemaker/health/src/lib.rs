@@ -121,10 +121,7 @@ impl Health {
     pub fn with_trials(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>) -> Health {
         let mut health = Health { is_failover_checked: trials.is_small(), ..Health::default() };
         health.silenced = keys::Silenced::of(&schedule.state.config.cib);
-        for vip in vip::all(&schedule.state.config.cib) {
-            let addresses = vip.parts(Part::Address).map(|address| address.id().to_string());
-            health.virtual_ips.insert(vip.id.into(), addresses.collect());
-        }
+        health.virtual_ips = virtual_ips(&schedule.state);
 
         services::assess(schedule, facts, trials, &mut health);
         nodes::assess(&schedule.state, facts, &mut health);
@@ -132,6 +129,7 @@ impl Health {
         health.relations = Relations::of(schedule, &health.primitives);
         health.add_unserved_addresses();
         health.add_virtual_ips();
+        merge_addresses(&mut health.problems, &health.virtual_ips);
         health.name_pending_operations(&schedule.state);
 
         health.sort_problems();
@@ -269,7 +267,10 @@ impl Health {
     /// The failure of an address's check on a node.
     #[must_use]
     pub fn failed_check<'a>(&'a self, resource: &'a str, node: &str) -> Option<&'a Problem> {
-        self.problems_of(resource).find(|it| it.is_failed_check() && it.node.as_deref() == Some(node))
+        let first = self.virtual_ip_of(resource).and_then(|(_, addresses)| addresses.first());
+        let mut problems =
+            self.problems_of(resource).chain(first.into_iter().flat_map(|id| self.problems_of(id)));
+        problems.find(|it| it.is_failed_check() && it.node.as_deref() == Some(node))
     }
 
     #[must_use]
@@ -297,7 +298,33 @@ impl Health {
 pub fn fleeting_problems(state: &ClusterState) -> Vec<Problem> {
     let mut found = services::duplicates(state);
     found.extend(checks::Checks::of(state).failed);
+    if found.len() > 1 {
+        merge_addresses(&mut found, &virtual_ips(state));
+    }
     found
+}
+
+/// See [`Health::virtual_ips`].
+fn virtual_ips(state: &ClusterState) -> BTreeMap<String, Vec<String>> {
+    let addresses =
+        |vip: &vip::VirtualIp<'_>| vip.parts(Part::Address).map(|it| it.id().to_string()).collect();
+    vip::all(&state.config.cib).iter().map(|vip| (vip.id.into(), addresses(vip))).collect()
+}
+
+/// A virtual IP is one service, so a further address does not repeat a problem that the first one has.
+fn merge_addresses(problems: &mut Vec<Problem>, virtual_ips: &BTreeMap<String, Vec<String>>) {
+    for (first, others) in virtual_ips.values().filter_map(|addresses| addresses.split_first()) {
+        if others.is_empty() {
+            continue;
+        }
+
+        let of_first =
+            Vec::from_iter(problems.iter().filter(|it| it.resource.as_ref() == Some(first)).cloned());
+        problems.retain(|problem| {
+            let is_further = problem.resource.as_ref().is_some_and(|id| others.contains(id));
+            !is_further || !of_first.contains(&Problem { resource: Some(first.clone()), ..problem.clone() })
+        });
+    }
 }
 
 /// Whether the DC has brought the CIB up to date with `members`, the nodes on which Pacemaker runs. Until then, the health must

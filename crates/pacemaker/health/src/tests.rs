@@ -61,6 +61,20 @@ pub(crate) fn ban(node: &str) -> String {
 }
 
 #[test]
+fn the_addresses_of_a_virtual_ip_share_their_problems() {
+    let address = |id: &str| {
+        format!(
+            "<primitive id='{id}' class='ocf' provider='heartbeat' type='IPaddr2'><meta_attributes id='{id}-m'>\
+             <nvpair id='{id}-o' name='relevo-vip' value='a'/></meta_attributes></primitive>"
+        )
+    };
+    let found = health(&cib(&(address("a") + &address("b")), "", ["", ""]), &[]);
+
+    assert_eq!(found.problems.iter().map(|it| it.resource.as_deref()).collect::<Vec<_>>(), [Some("a")]);
+    assert_eq!([found.services["a"], found.services["b"]], [Level::Down; 2]);
+}
+
+#[test]
 fn a_primitive_is_ok_only_if_it_runs_once_and_can_fail_over() {
     let of = |constraints: &str, nodes| of_service(&cib(&primitive("a", ""), constraints, nodes));
     assert_eq!(of("", ["a:start:0", ""]), (Level::Ok, None));
