@@ -412,11 +412,13 @@ impl Builder<'_> {
             );
         }
 
+        // The resource with the virtual IP's id must be the first address, because commands take it for the whole.
+        let keeps_address = ids.iter().any(Option::is_some);
         for (Placed { address, .. }, id) in layout.places.iter().zip(ids) {
             let is_kept = id.is_some();
             let id = match id.or_else(|| self.reuse(Part::Address, |_| true)) {
                 Some(id) => id,
-                None if id::exists(self.cib, layout.id) => self.new_id("address"),
+                None if keeps_address || id::exists(self.cib, layout.id) => self.new_id("address"),
                 None => layout.id.into(),
             };
 
@@ -452,6 +454,12 @@ impl Builder<'_> {
         }
 
         self.leader = self.first_address();
+        if let Some(changes) =
+            existing.and_then(|vip| references::inherited_meta(self.cib, vip, &self.leader))
+        {
+            self.edit(Edit::Update(changes))?;
+        }
+
         for id in self.addresses.clone() {
             if id != self.leader {
                 self.colocate(&id);

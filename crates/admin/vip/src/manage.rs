@@ -131,6 +131,7 @@ fn warnings(cib: &Document, state: &State, vip: &vip::VirtualIp<'_>) -> Vec<Stri
     } else if let Some(node) = healthy
         && !others.is_empty()
         && !vip.leader.is_disabled()
+        && cib.root_element().attr("have-quorum").is_none_or(base::is_true)
         && state.active(leader).started.iter().all(has_failed)
     {
         all.push(format!(

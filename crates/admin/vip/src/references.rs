@@ -4,10 +4,14 @@
 //! with the address would stop the dependents, and then let them and the remaining addresses run apart.
 
 use cib_model::constraint::{self, Constraint};
+use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::resource::{Kind, Resource};
-use cib_model::vip::CONSTRAINT_PREFIX;
+use cib_model::vip::{self, CONSTRAINT_PREFIX, VirtualIp};
 use cib_model::{find, id};
 use xml::{Document, Element, NodeId};
+
+use super::edit::Primitive;
+use super::pairs;
 
 /// The attributes with which a constraint without sets names its resources.
 const OPERANDS: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
@@ -35,6 +39,30 @@ pub(super) fn exist(cib: &Document, address: &str) -> bool {
     !constraints(cib, address).is_empty() || !tags(cib, address).is_empty() || group(cib, address).is_some()
 }
 
+/// The administrator's meta attributes that a new first address takes over. Without them, a disabled virtual IP would start.
+pub(super) fn inherited_meta(cib: &Document, former: &VirtualIp<'_>, heir: &str) -> Option<Primitive> {
+    // An interrupted removal has left the address untied, and has disabled it only in order to delete it.
+    let id = former.leader.id();
+    if id == heir || !former.constraints().iter().any(|one| one.mentions(id)) {
+        return None;
+    }
+
+    let (old, new) = (Resource::find(cib, id)?, Resource::find(cib, heir)?);
+    let own = [vip::OWNER, vip::FAST, vip::QUORUM, vip::WITHOUT_QUORUM.0];
+    let mut meta = Vec::from_iter(nvset::own_pairs(old.element(), SetKind::Meta).filter_map(NvPair::entry));
+    meta.retain(|(name, value)| !own.contains(name) && new.meta(name) != Some(value));
+    (!meta.is_empty()).then(|| Primitive { id: heir.into(), meta: pairs(&meta), ..Primitive::default() })
+}
+
+/// The id that a move or ban of `from` gets for `to`, because the commands that clear one find it by its id.
+fn id_of_move(constraint: &str, from: &str, to: &str) -> Option<String> {
+    if constraint.strip_prefix("cli-prefer-") == Some(from) {
+        return Some(format!("cli-prefer-{to}"));
+    }
+    let node = constraint.strip_prefix(&format!("cli-ban-{from}-on-"))?;
+    Some(format!("cli-ban-{to}-on-{node}"))
+}
+
 /// Makes the references to `from` name `to`. Where both are named already, only `to` remains.
 pub(super) fn replace(cib: &mut Document, from: &str, to: &str) {
     let before = cib.clone();
@@ -60,6 +88,13 @@ fn replace_in_constraint(cib: &mut Document, constraint: Constraint<'_>, from: &
             cib.remove(node);
         }
         return;
+    }
+
+    if let Some(id) = id_of_move(constraint.id(), from, to) {
+        if id::exists(cib, &id) {
+            return cib.remove(node);
+        }
+        cib.set_attr(node, "id", &id);
     }
 
     for name in OPERANDS.into_iter().filter(|name| constraint.attr(name) == Some(from)) {
@@ -91,7 +126,9 @@ pub(super) fn restore(cib: &mut Document, from: &str, to: &str, before: &Documen
     let constraints = constraints(before, from).into_iter().map(|one| ("constraints", one.element()));
     let tags = tags(before, from).into_iter().map(|tag| ("tags", tag));
     for (section, original) in constraints.chain(tags) {
-        if let Some(changed) = original.attr("id").and_then(|id| id::find(cib, id)).map(Element::id) {
+        let id = original.attr("id").unwrap_or_default();
+        let renamed = id_of_move(id, from, to).filter(|renamed| !id::exists(before, renamed));
+        if let Some(changed) = id::find(cib, renamed.as_deref().unwrap_or(id)).map(Element::id) {
             cib.remove(changed);
         }
         let section = find::section(cib, section);

@@ -128,6 +128,25 @@ fn the_remaining_address_inherits_the_constraints_tags_and_group_of_a_dropped_on
 }
 
 #[test]
+fn the_remaining_address_inherits_the_meta_attributes_and_moves_of_the_first() {
+    let mut cib = cib::empty_cib();
+    add(&mut cib, &request("vip", &["192.0.2.10/24", "192.0.2.11/24"], &[]));
+    let first = Resource::find(&cib, "vip").unwrap().node();
+    cib_model::nvset::set_meta(&mut cib, first, "target-role", "Stopped");
+    let ban = "<rsc_location id='cli-ban-vip-on-n2' rsc='vip' node='n2' score='-INFINITY'/></constraints>";
+    let mut cib = Document::parse(&cib.to_text().replace("</constraints>", ban)).unwrap();
+
+    add(&mut cib, &request("vip", &["192.0.2.11/24"], &[]));
+    assert!(Resource::find(&cib, "vip-address").unwrap().is_disabled());
+    assert_eq!(pacemaker_client::placement::clear(&mut cib, "vip-address", None).len(), 1);
+
+    // A later address does not get the id that stands for the whole.
+    cib.remove(Resource::find(&cib, "vip").unwrap().node());
+    add(&mut cib, &request("vip", &["192.0.2.11/24", "192.0.2.10/24"], &[]));
+    assert!(Resource::find(&cib, "vip").is_none());
+}
+
+#[test]
 fn a_shown_request_has_no_secrets_and_cannot_be_stored() {
     let request = |token: &str| Request {
         addresses: vec!["192.0.2.10".into()],

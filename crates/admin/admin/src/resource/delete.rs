@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cib_model::resource::Resource;
+use cib_model::vip::{self, Part};
 use cib_model::{find, nvset};
 use xml::{Document, NodeId};
 
@@ -16,6 +17,10 @@ use crate::{Env, Error, ForceFlag, Report, Reports, reports};
 
 reports! {
     pub enum DeleteReport {
+        FirstAddress { resource_id: String, address: String } = Other(
+            "The other addresses of its virtual IP follow '{resource_id}', and would no longer move when a check fails. To remove \
+             only this address, run 'relevo vip remove {address}'"
+        ),
         /// The second line is that of pcs 0.11, by which Ansible modules recognise that a resource is already absent.
         NotFound { id: String, id_list: Vec<String> } = IdNotFound(
             "Unable to find resource{}: {}\nError: Resource '{id}' does not exist.",
@@ -101,6 +106,7 @@ pub fn delete(env: &mut Env<'_>, request: &Delete) -> Result<(), Error> {
     let mut reports: Vec<Report> =
         connections.map(if only_warn { Report::warning } else { Report::new }).collect();
     reports.extend(fencing_left(env, &doc, &primitives));
+    reports.extend(untied_addresses(&doc, &primitives).into_iter().map(Report::forceable));
     // Upstream gives the warnings about a CIB file even when it refuses.
     if !env.store.is_live() && reports.iter().any(|report| report.is_error() && !env.force.overrides(report))
     {
@@ -110,6 +116,21 @@ pub fn delete(env: &mut Env<'_>, request: &Delete) -> Result<(), Error> {
     }
     env.settle(Reports(reports))?;
     stop_and_remove(env, request)
+}
+
+/// The checks of a virtual IP are tied to its first address, and would be untied from the addresses that remain.
+fn untied_addresses(doc: &Document, deleted: &[Resource<'_>]) -> Vec<DeleteReport> {
+    let is_deleted = |address: Resource<'_>| deleted.iter().any(|one| one.id() == address.id());
+    let mut reports = Vec::new();
+    for vip in vip::all(doc) {
+        let Some((first, ip)) = vip.addresses().next() else { continue };
+        let is_tied = || vip.constraints().iter().any(|one| one.mentions(first.id()));
+        if is_deleted(first) && !vip.parts(Part::Address).all(is_deleted) && is_tied() {
+            reports
+                .push(DeleteReport::FirstAddress { resource_id: first.id().into(), address: ip.to_string() });
+        }
+    }
+    reports
 }
 
 fn node_connection(primitive: Resource<'_>) -> Option<GuestReport> {
