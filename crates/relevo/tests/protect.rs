@@ -205,7 +205,7 @@ case ${action:-metadata} in
 metadata) fence_lab -o metadata | sed '/"reboot"\/>/{/<action/d}; s/automatic="0"/automatic="1"/' ;;
 off) test -e /run/lies || touch /run/port-$plug ;;
 on) rm -f /run/port-$plug ;;
-status) test ! -e /run/port-$plug || exit 2 ;;
+status) test ! -e /run/port-$plug || exit $(cat /run/exit-when-off || echo 2) ;;
 esac"#;
     for node in NODES {
         c.ok(
@@ -227,10 +227,17 @@ esac"#;
     c.ok("nodo1", "touch /run/lies");
     says(&c, test, 1, &["has kept running"]);
 
-    c.ok("nodo1", "rm /run/lies");
-    c.until("nodo2 has started", |c| {
-        c.run("nodo2", "pcs cluster stop --force; pcs cluster start --wait=60").0 == 0
-    });
+    let restart = || {
+        c.until("nodo2 has started", |c| {
+            c.run("nodo2", "pcs cluster stop --force; pcs cluster start --wait=60").0 == 0
+        });
+    };
+    c.ok("nodo1", "rm /run/lies; echo 1 >/run/exit-when-off");
+    restart();
+    says(&c, test, 1, &["is not verified: its device does not report"]);
+
+    c.ok("nodo1", "rm /run/exit-when-off /run/port-nodo2.example.com");
+    restart();
     says(&c, test, 0, &["reports that nodo2.example.com, and no other node, is cut off"]);
 }
 

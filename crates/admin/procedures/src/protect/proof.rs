@@ -51,6 +51,8 @@ pub enum Verdict {
     HitOther(String),
     /// This node does not answer, and no device reports its state.
     NotVerified(String),
+    /// The target has kept running, and a device for storage or a switch port does not report its state.
+    NoStatus,
 }
 
 impl Verdict {
@@ -66,7 +68,7 @@ impl Verdict {
             Verdict::Isolated => "isolated",
             Verdict::NotFenced => "not-fenced",
             Verdict::HitOther(_) => "hit-other-node",
-            Verdict::NotVerified(_) => "not-verified",
+            Verdict::NotVerified(_) | Verdict::NoStatus => "not-verified",
         }
     }
 
@@ -88,6 +90,10 @@ impl Verdict {
             Verdict::NotVerified(node) => format!(
                 "The fencing of {target} is not verified: {node} does not report its uptime any more. Next: look at the \
                  console of {node}, and check that pcsd starts at boot there"
+            ),
+            Verdict::NoStatus => format!(
+                "The fencing of {target} is not verified: its device does not report whether {target} is cut off. Next: run \
+                 the action 'status' of the fence agent by hand"
             ),
         }
     }
@@ -236,7 +242,7 @@ impl Baseline {
     pub fn verify(mut self, env: &mut Env<'_>) -> Result<Verdict, Error> {
         let target = self.target.clone();
         let others: Vec<String> = self.admissions.keys().filter(|node| **node != target).cloned().collect();
-        if let Some(node) = others.iter().find(|node| self.ports_cut_off(node).contains(&true)) {
+        if let Some(node) = others.iter().find(|node| self.ports_cut_off(node).contains(&Some(true))) {
             return Ok(Verdict::HitOther(node.clone()));
         }
 
@@ -256,7 +262,7 @@ impl Baseline {
     fn verify_target(&mut self, env: &mut Env<'_>) -> Result<Verdict, Error> {
         let target = self.target.clone();
         let ports = self.ports_cut_off(&target);
-        if !ports.is_empty() && !ports.contains(&false) {
+        if !ports.is_empty() && ports.iter().all(|port| *port == Some(true)) {
             return Ok(Verdict::Isolated);
         }
         if !self.uptimes.contains_key(&target) {
@@ -268,6 +274,7 @@ impl Baseline {
         while began.elapsed() < BOOT_TIMEOUT {
             match self.was_reset(env, &target)? {
                 Some(true) => return Ok(Verdict::Reset),
+                Some(false) if ports.contains(&None) => return Ok(Verdict::NoStatus),
                 Some(false) => return Ok(Verdict::NotFenced),
                 None if self.devices.has_switched_off(&target) => return Ok(Verdict::Off),
                 None => {}
@@ -281,10 +288,10 @@ impl Baseline {
         Ok(Verdict::NotVerified(target))
     }
 
-    /// For each isolating device that admitted this node, whether it has cut it off.
-    fn ports_cut_off(&mut self, node: &str) -> Vec<bool> {
+    /// For each isolating device that admitted this node, whether it has cut it off, if it says.
+    fn ports_cut_off(&mut self, node: &str) -> Vec<Option<bool>> {
         let admitted = self.admissions.get(node).into_iter().flatten();
-        admitted.map(|device| self.devices.is_off(device, node) == Some(true)).collect()
+        admitted.map(|device| self.devices.is_off(device, node)).collect()
     }
 
     /// `None` if the node does not answer.
