@@ -9,7 +9,7 @@ pub const CALL: &str = "relevo_renew_token";
 pub struct Renewal {
     /// The caller's token for the host. It is revoked together with those in the host's own known-hosts file.
     pub token: Option<String>,
-    /// The hosts whose SSH keys are withdrawn.
+    /// The hosts whose SSH keys are withdrawn. If there are any, all tokens of `hacluster` are revoked.
     pub former: Vec<String>,
 }
 

@@ -35,12 +35,13 @@ fn admitting(c: &Cluster, known: &Value) -> [bool; 3] {
 }
 
 #[test]
-fn a_host_that_removes_itself_loses_its_access_and_a_workstation_keeps_its_own() {
+fn a_host_that_removes_itself_loses_its_access_also_with_a_token_that_was_never_shared() {
     let Some(c) = trio("access-removal") else { return };
     c.ok("nodo1", &format!("echo hacluster:{PASSWORD} | chpasswd"));
     let login =
         format!("curl -sk -d username=hacluster -d password={PASSWORD} https://172.31.0.11:2224/remote/auth");
-    let of_workstation = c.ok("host", &login);
+    let unshared = c.ok("nodo3", &login);
+    assert!(accepts(&c, 1, &unshared));
     let before = known_hosts(&c, "nodo3");
     assert_eq!(admitting(&c, &before), [true; 3]);
 
@@ -51,7 +52,7 @@ fn a_host_that_removes_itself_loses_its_access_and_a_workstation_keeps_its_own()
     for node in ["nodo1", "nodo2"] {
         assert_eq!(admitting(&c, &known_hosts(&c, node)), [true, true, false]);
     }
-    assert!(accepts(&c, 1, &of_workstation));
+    assert!(!accepts(&c, 1, &unshared));
 }
 
 #[test]

@@ -19,7 +19,7 @@ reports! {
     pub enum RevocationReport {
         Revoked { former: Vec<String> } = Other(
             "The nodes have new tokens, and none for {}. Before adding such a host again, run 'pcs host auth {}'. A \
-             workstation or another cluster that has used the nodes' own tokens must authenticate again too",
+             workstation or another cluster that has authenticated as hacluster must authenticate again too",
             quoted_list(former), former.join(" ")
         ),
         NotRevoked { node: String, former: Vec<String>, reason: String } = Other(
@@ -36,7 +36,7 @@ reports! {
             "{node} may still have or accept tokens of the cluster ({reason}). Run 'pcs host deauth' and 'pcs pcsd deauth' there"
         ),
         KeysKept { node: String, reason: String } = Other(
-            "{node} could not withdraw the SSH keys of other nodes ({reason}). Delete them from authorized_keys there"
+            "{node} may still accept SSH logins from former nodes ({reason}). Unless you need them, delete their keys from authorized_keys there"
         ),
         ForeignTokens { node: String, hosts: Vec<String> } = Other(
             "The tokens of {node} for {} were removed, because all nodes would get them. If the cluster needs one, run 'pcs \

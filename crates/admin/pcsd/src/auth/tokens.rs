@@ -102,13 +102,16 @@ impl Tokens {
         Ok(new.token)
     }
 
-    /// Revokes tokens and, if there are any, issues one to the owner of the latest. Returns the revoked ones and the new one.
+    /// Revokes tokens, selected by owner and token. If there are any, issues one to the owner of the latest. Returns the revoked ones and the new one.
     ///
     /// # Errors
     /// If the file cannot be changed.
-    pub fn replace(&self, is_revoked: impl Fn(&str) -> bool) -> io::Result<(Vec<String>, Option<String>)> {
+    pub fn replace(
+        &self,
+        is_revoked: impl Fn(&str, &str) -> bool,
+    ) -> io::Result<(Vec<String>, Option<String>)> {
         let (revoked, mut entries): (Vec<Entry>, Vec<Entry>) =
-            self.read_for_change()?.into_iter().partition(|entry| is_revoked(&entry.token));
+            self.read_for_change()?.into_iter().partition(|entry| is_revoked(&entry.username, &entry.token));
         let Some(latest) = revoked.last() else { return Ok((Vec::new(), None)) };
 
         let new = Entry::new(&latest.username)?;

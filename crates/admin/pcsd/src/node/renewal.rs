@@ -12,6 +12,7 @@ use pcsd_client::known_hosts::{self, KnownHosts};
 use pcsd_client::renewal::{Renewal, Renewed};
 use pcsd_client::shared::{self, SharedFile, Withdrawals};
 
+use crate::auth::access::SUPERUSER;
 use crate::auth::tokens::Tokens;
 
 #[derive(Debug, thiserror::Error)]
@@ -27,20 +28,25 @@ pub enum Error {
 /// # Errors
 /// If a file of tokens cannot be read or written. All tokens then stay valid.
 pub fn renew(directory: &Path, request: &Renewal) -> Result<Renewed, Error> {
-    let mut renewed = replace_tokens(directory, request.token.as_deref())?;
+    let mut renewed = replace_tokens(directory, request)?;
 
     // An account that has used sudo for this call is the login of the other nodes.
     let accounts = ["root".to_string()].into_iter().chain(Administrator::of_process().map(|user| user.name));
     for home in accounts.filter_map(|account| sys::accounts::home(&account)) {
         let directory = home.join(".ssh");
-        if let Err(error) = withdraw_keys(&directory, &request.former) {
-            renewed.key_problem = Some(format!("{}: {error}", directory.display()));
-        }
+        let problem = match withdraw_keys(&directory, &request.former) {
+            Ok(None) => continue,
+            Ok(Some(comment)) => {
+                format!("it has kept the key '{comment}', which no cluster command has added")
+            }
+            Err(error) => error.to_string(),
+        };
+        renewed.key_problem = Some(format!("{}: {problem}", directory.display()));
     }
     Ok(renewed)
 }
 
-fn replace_tokens(directory: &Path, of_caller: Option<&str>) -> Result<Renewed, Error> {
+fn replace_tokens(directory: &Path, request: &Renewal) -> Result<Renewed, Error> {
     let known = super::known_hosts::load(directory)?;
 
     // A node that has missed a change still has the tokens that it has replaced.
@@ -48,10 +54,12 @@ fn replace_tokens(directory: &Path, of_caller: Option<&str>) -> Result<Renewed, 
     rights.extend(Withdrawals::read::<KnownHosts>(directory)?.beside::<KnownHosts>(&[]));
     let mut shared: BTreeSet<String> =
         rights.iter().filter_map(|right| known_hosts::digest_in(right)).map(String::from).collect();
-    shared.extend(of_caller.map(known_hosts::digest));
+    shared.extend(request.token.as_deref().map(known_hosts::digest));
 
-    let (revoked, token) =
-        Tokens::new(directory).replace(|token| shared.contains(&known_hosts::digest(token)))?;
+    // Upstream and earlier releases keep no record of a replaced token, so a former node may have any of the superuser's.
+    let (revoked, token) = Tokens::new(directory).replace(|owner, token| {
+        shared.contains(&known_hosts::digest(token)) || (owner == SUPERUSER && !request.former.is_empty())
+    })?;
     let own = known.hosts.values().filter(|host| revoked.contains(&host.token));
     Ok(Renewed {
         token,
@@ -61,42 +69,52 @@ fn replace_tokens(directory: &Path, of_caller: Option<&str>) -> Result<Renewed, 
     })
 }
 
-/// Deletes the keys of these hosts from `authorized_keys` in an account's SSH directory.
-fn withdraw_keys(directory: &Path, hosts: &[String]) -> io::Result<()> {
+/// Deletes the keys of these hosts from `authorized_keys` in an account's SSH directory. Returns the comment of a key that the
+/// administrator has authorized for one of them. It stays, because it may be the administrator's only login.
+fn withdraw_keys(directory: &Path, hosts: &[String]) -> io::Result<Option<String>> {
     if hosts.is_empty() {
-        return Ok(());
+        return Ok(None);
     }
     let path = match directory.join("authorized_keys").canonicalize() {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         path => path?,
     };
 
     let text = std::fs::read_to_string(&path)?;
     let kept: String = text.split_inclusive('\n').filter(|line| !is_key_of(line, hosts, directory)).collect();
+
+    // ssh-keygen's default comment is USER@HOST.
+    let mut comments =
+        kept.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.rsplit(' ').next());
+    let is_of_host =
+        |comment: &&str| comment.split_once('@').is_some_and(|(_, owner)| is_among(owner, hosts));
+    let remaining = comments.find(is_of_host).map(String::from);
     if kept == text {
-        return Ok(());
+        return Ok(remaining);
     }
 
     let old = path.metadata()?;
     let staged = sys::file::Staged::new(&path, kept.as_bytes(), old.mode() & 0o777)?;
     staged.chown(Some(old.uid()), Some(old.gid()))?;
-    staged.commit()
+    staged.commit().map(|()| remaining)
+}
+
+fn is_among(owner: &str, hosts: &[String]) -> bool {
+    hosts.iter().any(|host| {
+        let has_two_domains = host.contains('.') && owner.contains('.');
+        host == owner || (!has_two_domains && ssh::short(host) == ssh::short(owner))
+    })
 }
 
 fn is_key_of(line: &str, hosts: &[String], directory: &Path) -> bool {
     let Some((key, owner)) = line.trim_end().split_once(KEY_COMMENT) else { return false };
-    let is_owner = |host: &String| {
-        let has_two_domains = host.contains('.') && owner.contains('.');
-        host == owner || (!has_two_domains && ssh::short(host) == ssh::short(owner))
-    };
 
     // Clones of one image have the same key, with which the remaining nodes log in too.
     let is_own_key = |name| {
         let own = std::fs::read_to_string(directory.join(name));
         own.is_ok_and(|own| own.starts_with(key.trim_end()))
     };
-    hosts.iter().any(is_owner)
-        && !["id_ed25519.pub", "id_ecdsa.pub", "id_rsa.pub"].into_iter().any(is_own_key)
+    is_among(owner, hosts) && !["id_ed25519.pub", "id_ecdsa.pub", "id_rsa.pub"].into_iter().any(is_own_key)
 }
 
 #[cfg(test)]
@@ -107,7 +125,17 @@ mod tests {
     use crate::node::known_hosts::change;
 
     #[test]
-    fn only_the_tokens_that_nodes_have_shared_are_revoked() {
+    fn a_former_node_may_have_any_token_of_the_superuser() {
+        let scratch = tempfile::tempdir().unwrap();
+        let tokens = Tokens::new(scratch.path());
+        let [unrecorded, of_user] = ["hacluster", "ana"].map(|user| tokens.create(user).unwrap());
+
+        replace_tokens(scratch.path(), &Renewal { token: None, former: vec!["n3".into()] }).unwrap();
+        assert_eq!([unrecorded, of_user].map(|token| tokens.user(&token).is_some()), [false, true]);
+    }
+
+    #[test]
+    fn without_a_former_node_only_the_shared_tokens_are_revoked() {
         let scratch = tempfile::tempdir().unwrap();
         let directory = scratch.path();
         let tokens = Tokens::new(directory);
@@ -119,7 +147,7 @@ mod tests {
                 .unwrap();
         }
 
-        let renewed = replace_tokens(directory, None).unwrap();
+        let renewed = replace_tokens(directory, &Renewal { token: None, former: Vec::new() }).unwrap();
         assert_eq!(renewed.own_names, ["here"]);
         assert_eq!(tokens.user(&renewed.token.unwrap()).as_deref(), Some("hacluster"));
         let is_valid = |token: String| tokens.user(&token).is_some();
@@ -129,7 +157,8 @@ mod tests {
     #[test]
     fn a_host_without_shared_tokens_issues_none() {
         let scratch = tempfile::tempdir().unwrap();
-        assert_eq!(replace_tokens(scratch.path(), Some("unknown")).unwrap().token, None);
+        let request = Renewal { token: Some("unknown".into()), former: Vec::new() };
+        assert_eq!(replace_tokens(scratch.path(), &request).unwrap().token, None);
     }
 
     #[test]
@@ -142,7 +171,8 @@ mod tests {
         std::fs::write(scratch.path().join("id_ed25519.pub"), "ssh-ed25519 OWN Cluster internal on n3\n")
             .unwrap();
 
-        withdraw_keys(scratch.path(), &["n3.example.com".into()]).unwrap();
+        let remaining = withdraw_keys(scratch.path(), &["n3.example.com".into()]).unwrap();
+        assert_eq!(remaining.as_deref(), Some("root@n3"));
         assert_eq!(std::fs::read_to_string(file).unwrap(), kept);
     }
 }
