@@ -133,7 +133,7 @@ fn one_command_makes_a_pair_that_follows_its_service() {
     let warns = |line| c.ok("nodo2", line).contains("a brief stall gets a healthy node fenced");
     assert!(!warns("pcs status"));
     let status = c.ok("nodo2", "pcs property set stonith-enabled=true >/dev/null 2>&1 && pcs status");
-    assert!(status.contains("waits neither for quorum"), "{status}");
+    assert!(status.contains("does not wait for fencing"), "{status}");
     c.ok("nodo2", "pcs property set stonith-enabled=false");
     for enable in [
         "pcs property set stonith-enabled=true",
