@@ -278,7 +278,7 @@ mod tests {
             r#"<nvpair name="ip" value="1"/><nvpair name="passwd" value="%"/>"#,
             r#"<nvpair value="%" id="x" name="licence"/>"#,
             r#"<attributes community="%" ip="1"/>"#,
-            r#"<nvpair name="on_gain" value="curl -H &quot;Authorization: Bearer %&quot; -u ana:%"/>"#,
+            r#"<nvpair name="startup" value="curl -H &quot;Authorization: Bearer %&quot; -u ana:%"/>"#,
             r#"<lrm_rsc_op operation_key="a_start_0" transition-key="1:2:0:x"/>"#,
             "+  /cib/nvpair[@id='db-passwd']:  @value=%",
             "pcs stonith update f licence=% ip=1",
