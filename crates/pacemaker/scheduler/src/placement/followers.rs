@@ -83,6 +83,8 @@ struct Path {
     reversals: u32,
     /// Each colocation on the way demands the same node.
     is_binding: bool,
+    /// The way leads through a follower whose own scores would leave the unit no node.
+    is_broken: bool,
     round: Round,
 }
 
@@ -172,7 +174,7 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
         // A follower that is unmanaged or blocked cannot come along, and may use the unit where it is. Its own followers still count.
         let is_immobile = is_held || board.placement.possible.is_fixed(follower);
         let reachable = if is_held { &occupied } else { possible };
-        let is_ignored = is_immobile || is_outlasted(board, unit, path);
+        let is_ignored = is_immobile || path.is_broken || is_outlasted(board, unit, path);
         if is_ignored && path.weight > 0.0 && is_futile_ban(&preferred, reachable, &occupied) {
             preferred = scores.map(|own| own.and(Some(Score::ZERO)));
         }
@@ -208,6 +210,7 @@ fn walk(board: &Board<'_>, unit: Unit, mut scores: Scores, full: &NodeMask, outl
         // As with Pacemaker, the followers of one that cannot run still count for a promotion, so that its loss demotes nothing.
         let is_passed_over = matches!(unit, Unit::Promoted(_));
         if is_new && (is_granted || is_passed_over) {
+            let path = Path { is_broken: path.is_broken || !is_granted, ..path };
             links += board.relations.dependents(follower).len();
             if path.optional_links < OPTIONAL_LINKS_MAX && path.reversals < REVERSALS_MAX {
                 if links <= INDIRECT_LINKS_MAX {
@@ -365,6 +368,7 @@ fn extend(board: &Board<'_>, unit: Unit, path: Option<Path>, paths: &mut Vec<Pat
             is_binding: colocation.score == Score::INFINITY
                 && colocation.is_by_node()
                 && path.is_none_or(|path| path.is_binding),
+            is_broken: path.is_some_and(|path| path.is_broken),
         });
     }
 }

@@ -138,6 +138,15 @@ fn the_ban_of_a_disabled_follower_moves_a_primitive() {
     );
 }
 
+#[test]
+fn a_ban_beyond_a_follower_that_can_run_nowhere_causes_no_switchover() {
+    let example =
+        Example::default().with_promotable("db", [100, 100]).primitive("fs", "").primitive("vip", "");
+    let example = example.colocate_with("fs", "db-clone", "score='INFINITY' with-rsc-role='Promoted'");
+    let example = example.colocate("vip", "fs").ban("fs", "n1").ban("fs", "n2").ban("vip", "n1");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
 fn with_reader(meta: &str) -> Example {
     let example = Example::default()
         .with_promotable("db", [100, 100])
