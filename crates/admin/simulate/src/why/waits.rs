@@ -235,7 +235,8 @@ pub(super) fn no_partner(schedule: &Schedule, first: ResourceIdx) -> Reason {
     let config = &schedule.state.config;
     let text = if config.instances(config.top(first)).is_empty() {
         format!(
-            "it is ordered after an unmanaged resource that needs {id} on its own node, but {id} is placed elsewhere"
+            "it is ordered after an unmanaged resource that needs {id} on its own node, but {id} is placed elsewhere. That \
+             resource can follow when it is managed again"
         )
     } else {
         format!("it is interleaved with {id}, which has no instance on its node that satisfies the ordering")

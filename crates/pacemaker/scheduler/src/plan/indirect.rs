@@ -12,7 +12,7 @@ use super::needs::{Need, Scope};
 use super::{Phase, Step};
 use crate::placement::Placement;
 use crate::requirements::Bond;
-use crate::{ClusterState, ResourceIdx};
+use crate::{ClusterState, ResourceIdx, Role};
 
 /// What the managed primitives take over from their unmanaged prerequisites.
 #[derive(Default)]
@@ -65,11 +65,9 @@ pub(super) fn inherit<'a>(state: &ClusterState, placement: &Placement, direct: &
         }
     }
 
-    let deserted = direct.iter().filter(|need| is_deserted(state, placement, need));
-    let deserted = deserted.map(|need| (need.dependent, need.prerequisite.resource)).collect();
-
     let mut inherited = Inherited::default();
     if !of_unmanaged.is_empty() {
+        let deserted = deserted(state, placement, direct, of_unmanaged.values().flatten().copied());
         for need in orderings.filter(|need| state.is_controlled(need.dependent.resource)) {
             follow(state, &of_unmanaged, &deserted, need, &mut inherited);
         }
@@ -77,13 +75,44 @@ pub(super) fn inherit<'a>(state: &ClusterState, placement: &Placement, direct: &
     inherited
 }
 
-/// Whether an unmanaged primitive must run beside a primitive or group that is placed elsewhere. It cannot follow, so a start of
-/// that prerequisite does not serve its dependents: the directory would be mounted on another node than the export.
-fn is_deserted(state: &ClusterState, placement: &Placement, need: &Need<'_>) -> bool {
-    let (Bond::Colocation(index), Scope::SameNode(None)) = (need.bond, need.scope) else { return false };
-    placement.colocation(index).score > Score::ZERO
-        && !state.is_controlled(need.dependent.resource)
-        && state.config.instances(state.config.top(need.prerequisite.resource)).is_empty()
+/// The orderings of unmanaged primitives after a primitive or group that colocations bind to the same node, but that is placed
+/// elsewhere. Its start then does not serve their dependents: the directory would be mounted on another node than the export.
+fn deserted<'a>(
+    state: &ClusterState,
+    placement: &Placement,
+    direct: &[Need<'_>],
+    of_unmanaged: impl Iterator<Item = &'a Need<'a>>,
+) -> BTreeSet<(Step, ResourceIdx)> {
+    let config = &state.config;
+    let is_single = |resource| config.instances(config.top(resource)).is_empty();
+
+    let mut primaries = FastMap::<ResourceIdx, BTreeSet<ResourceIdx>>::default();
+    let mut lost = BTreeSet::new();
+    for need in direct {
+        let Bond::Colocation(index) = need.bond else { continue };
+        let colocation = placement.colocation(index);
+        let has_one_node = is_single(colocation.primary) || colocation.primary_role == Some(Role::Promoted);
+        if colocation.score > Score::ZERO && has_one_node {
+            let primary = config.top(colocation.primary);
+            primaries.entry(config.top(need.dependent.resource)).or_default().insert(primary);
+            if matches!(need.scope, Scope::SameNode(None)) {
+                lost.insert((need.dependent, primary));
+            }
+        }
+    }
+
+    let follows_lost_primary = |need: &&Need<'_>| {
+        let mut visited = BTreeSet::new();
+        let mut unvisited = vec![config.top(need.prerequisite.resource)];
+        while let Some(resource) = unvisited.pop() {
+            if visited.insert(resource) {
+                unvisited.extend(primaries.get(&resource).into_iter().flatten());
+            }
+        }
+        visited.into_iter().any(|resource| lost.contains(&(need.dependent, resource)))
+    };
+    let candidates = of_unmanaged.filter(|need| !lost.is_empty() && is_single(need.prerequisite.resource));
+    candidates.filter(follows_lost_primary).map(|need| (need.dependent, need.prerequisite.resource)).collect()
 }
 
 /// Follows one need through any number of unmanaged primitives.
@@ -172,12 +201,12 @@ fn passages(state: &ClusterState, need: &Need<'_>, earlier: Substitute) -> Vec<P
         });
 
         for part in state.config.primitives(first.resource).filter(|part| !state.is_controlled(*part)) {
-            // A promotion is not repeated, so its dependents only wait for the prerequisites.
-            let restarts = first.phase == Phase::Start
-                && need.trigger.is_some_and(|trigger| contains(state, trigger, part));
-            all.push(Passage { step: Phase::Start.of(part), restarts, substitute });
+            let restarts = need.trigger.is_some_and(|trigger| contains(state, trigger, part));
+            all.push(Passage { step: first.phase.of(part), restarts, substitute });
+
+            // As with Pacemaker, the dependents of a promotion only wait for the prerequisites of the instance's start.
             if first.phase == Phase::Promote {
-                all.push(Passage { step: Phase::Promote.of(part), restarts, substitute });
+                all.push(Passage { step: Phase::Start.of(part), restarts: false, substitute });
             }
         }
     }

@@ -75,6 +75,25 @@ fn nothing_starts_above_an_unmanaged_resource_whose_colocated_prerequisite_has_l
 }
 
 #[test]
+fn a_prerequisite_has_left_too_if_it_shares_a_primary_with_the_unmanaged_resource() {
+    let example = Example::default().primitive("vip", "").started("vip", 2, 0).ban("vip", "n1");
+    let example = example.primitive("fs", "").started("fs", 2, 0).running("daemon", "is-managed=false");
+    let example = example.primitive("export", "").order("fs", "daemon").order("daemon", "export");
+    let example = example.colocate("fs", "vip").colocate("daemon", "vip").colocate("export", "daemon");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
+fn a_restart_passes_through_an_unmanaged_promotion() {
+    let example = Example::default().primitive("fs", "").recorded("fs", 1, FAILED).running("export", "");
+    let example =
+        example.cloned("db", "promotable=true is-managed=false").recorded("db", 1, "start=0@1 promote=0@2");
+    let example = example.order_with("fs", "db-clone", "then-action='promote'");
+    let example = example.order_with("db-clone", "export", "first-action='promote' then-action='start'");
+    assert_sequence(&example.schedule(), &RESTARTS);
+}
+
+#[test]
 fn an_asymmetrical_ordering_passes_no_restart_on() {
     let example = Example::default().primitive("fs", "").recorded("fs", 1, FAILED);
     let example = example.running("daemon", "is-managed=false").running("export", "");
