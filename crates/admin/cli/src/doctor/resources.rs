@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use cib_model::{properties, renamed};
+use procedures::maintenance::{pending_changes, unmanaged_services};
 use xml::{Document, Element};
 
 use super::{CONFIGURATION, Check, failed, passed};
@@ -63,17 +64,22 @@ fn preview(cib: &Document, findings: &mut Vec<Check>) -> Vec<String> {
         return Vec::new();
     }
 
-    let changes = match procedures::maintenance::pending_changes(cib) {
-        Ok(changes) => changes,
+    let found = pending_changes(cib).and_then(|changes| Ok((changes, unmanaged_services(cib)?)));
+    let (changes, unmanaged) = match found {
+        Ok(found) => found,
         Err(error) => return vec![format!("it is unknown what this version's scheduler would do: {error}")],
     };
-    if changes.is_empty() {
+    if changes.is_empty() && unmanaged.is_empty() {
         findings.push(passed("this version's scheduler would leave all services as they are"));
     }
-    changes
+
+    let known = changes
         .iter()
-        .map(|change| format!("with this version's scheduler and without maintenance mode, {change}"))
-        .collect()
+        .map(|change| format!("with this version's scheduler and without maintenance mode, {change}"));
+    let unknown = unmanaged.iter().map(|id| {
+        format!("it is unknown what this version's scheduler would do with {id}, which is unmanaged or in maintenance")
+    });
+    known.chain(unknown).collect()
 }
 
 /// A warning if the installed pcs prints other listings than Relevo's will.

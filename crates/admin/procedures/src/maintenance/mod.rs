@@ -20,7 +20,7 @@ mod watch;
 pub use drain::{DRAIN_TIMEOUT_S, Drain, Evacuation, drain, predict_evacuation, undo_drain};
 pub use lock::is_active;
 pub use plan::{Plan, Request, Restart, plan};
-pub use preview::pending_changes;
+pub use preview::{pending_changes, unmanaged_services};
 pub use record::{Record, Step};
 pub use rolling::{abandon, after_boot, resume, start};
 pub use run::Summary;

@@ -1,5 +1,7 @@
 //! What this program's scheduler would do to a running cluster once maintenance mode ends.
 
+use std::collections::BTreeSet;
+
 use admin::resource::forecast;
 use admin::store::MemoryStore;
 use admin::{Env, Error, Paths, Report, procedure};
@@ -33,6 +35,19 @@ pub(super) fn matters(view: &View, change: &Change) -> bool {
 /// If the scheduler cannot read the CIB.
 pub fn pending_changes(cib: &Document) -> Result<Vec<String>, Error> {
     changes(&View::new(managed(cib)?, Default::default())?)
+}
+
+/// The active services of which [`pending_changes`] says nothing, because they are unmanaged even without maintenance mode.
+///
+/// # Errors
+/// If the scheduler cannot read the CIB.
+pub fn unmanaged_services(cib: &Document) -> Result<BTreeSet<String>, Error> {
+    let view = View::new(managed(cib)?, Default::default())?;
+    let unmanaged = view
+        .state
+        .resources()
+        .filter(|(it, own)| it.is_primitive() && !own.managed && !own.active_on.is_empty());
+    Ok(unmanaged.map(|(it, _)| it.configured_id().to_string()).filter(|id| view.is_service(id)).collect())
 }
 
 /// As [`pending_changes`], but empty if a service has stopped, because its recovery must not wait for an administrator.
