@@ -446,14 +446,19 @@ impl Builder<'_> {
             self.addresses.push(id);
         }
 
+        self.leader = self.first_address(existing);
         let obsolete = self.spare.iter().filter(|one| Part::by_agent(**one) == Some(Part::Address));
-        for from in Vec::from_iter(obsolete.map(|one| one.id().to_string())) {
+        let obsolete = Vec::from_iter(obsolete.map(|one| one.id().to_string()));
+        if let Some(vip) = existing {
+            references::require_safe_handover(self.before, vip, &obsolete, &self.leader)?;
+        }
+
+        for from in obsolete {
             if references::exist(self.cib, &from) {
-                self.edit(Edit::Replace { from, to: self.first_address() })?;
+                self.edit(Edit::Replace { from, to: self.leader.clone() })?;
             }
         }
 
-        self.leader = self.first_address();
         if let Some(changes) =
             existing.and_then(|vip| references::inherited_meta(self.cib, vip, &self.leader))
         {
@@ -468,9 +473,10 @@ impl Builder<'_> {
         Ok(())
     }
 
-    /// Of the addresses that stay, the first in the configuration.
-    fn first_address(&self) -> String {
-        let mut all = Resource::all(self.cib).map(Resource::id);
+    /// Of the addresses that stay, the present leader, or else the first in the configuration.
+    fn first_address(&self, existing: Option<&VirtualIp<'_>>) -> String {
+        let leader = existing.map(|vip| vip.leader.id());
+        let mut all = leader.into_iter().chain(Resource::all(self.cib).map(Resource::id));
         all.find(|id| self.addresses.iter().any(|own| own == id)).unwrap_or(self.layout.id).into()
     }
 

@@ -3,11 +3,17 @@
 //! All addresses move together, so a constraint, tag or group that names one of them concerns the whole virtual IP. Deleting it
 //! with the address would stop the dependents, and then let them and the remaining addresses run apart.
 
+use std::collections::BTreeSet;
+
+use admin::resource::State;
+use admin::{Error, reports};
+use base::Task;
 use cib_model::constraint::{self, Constraint};
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::resource::{Kind, Resource};
-use cib_model::vip::{self, CONSTRAINT_PREFIX, VirtualIp};
+use cib_model::vip::{self, CONSTRAINT_PREFIX, Part, VirtualIp};
 use cib_model::{find, id};
+use scheduler::{ClusterState, Settings};
 use xml::{Document, Element, NodeId};
 
 use super::edit::Primitive;
@@ -15,6 +21,22 @@ use super::pairs;
 
 /// The attributes with which a constraint without sets names its resources.
 const OPERANDS: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
+
+reports! {
+    enum HandoverReport {
+        Unmanaged { id: String } = Other(
+            "{id} is unmanaged, or its node is in maintenance, so no address can be removed. Nothing was changed"
+        ),
+        Apart { id: String, leader: String } = Other(
+            "{id} does not run beside {leader}, and the removal would apply its settings or constraints to all addresses. \
+             Nothing was changed. Start it first ('relevo why {id}'), or remove it with 'pcs resource delete {id}'"
+        ),
+        Loop { from: String, to: String } = Other(
+            "Another resource is ordered between {from} and {to}, so {to} cannot take over the constraints of {from}. Nothing \
+             was changed. Delete one of these orderings first ('pcs constraint ref {from} {to}')"
+        ),
+    }
+}
 
 fn constraints<'a>(cib: &'a Document, address: &str) -> Vec<Constraint<'a>> {
     let others = constraint::all(cib).filter(|one| !one.id().starts_with(CONSTRAINT_PREFIX));
@@ -37,6 +59,64 @@ fn group<'a>(cib: &'a Document, address: &str) -> Option<Resource<'a>> {
 
 pub(super) fn exist(cib: &Document, address: &str) -> bool {
     !constraints(cib, address).is_empty() || !tags(cib, address).is_empty() || group(cib, address).is_some()
+}
+
+/// Refuses a removal of addresses that could not be completed, or that would harm the remaining ones. `heir` leads these.
+pub(super) fn require_safe_handover(
+    cib: &Document,
+    vip: &VirtualIp<'_>,
+    obsolete: &[String],
+    heir: &str,
+) -> Result<(), Error> {
+    if obsolete.is_empty() {
+        return Ok(());
+    }
+    let state = State::of(cib);
+    let leader = vip.leader.id();
+    let holders = state.active(leader).started;
+
+    for id in vip.parts(Part::Address).map(Resource::id) {
+        let nodes = state.active(id).started;
+        if !nodes.is_empty() && !state.is_managed(id) {
+            return Err(Error::failed(HandoverReport::Unmanaged { id: id.into() }));
+        }
+
+        let is_passed_on = obsolete.iter().any(|one| one == id) && exist(cib, id);
+        if (id == heir || is_passed_on) && !holders.is_empty() && nodes != holders {
+            return Err(Error::failed(HandoverReport::Apart { id: id.into(), leader: leader.into() }));
+        }
+        if is_passed_on && has_resource_between(cib, id, heir) {
+            return Err(Error::failed(HandoverReport::Loop { from: id.into(), to: heir.into() }));
+        }
+    }
+    Ok(())
+}
+
+/// Whether mandatory orderings put the start of another resource between those of two addresses.
+fn has_resource_between(cib: &Document, one: &str, other: &str) -> bool {
+    let state = ClusterState::read(cib.clone(), &Settings::default());
+    let top = |resource| state.config.top(resource);
+    let (Some(one), Some(other)) = (state.find(one).map(top), state.find(other).map(top)) else {
+        return false;
+    };
+
+    let constraints = scheduler::constraints::read(&state);
+    let starts =
+        constraints.prerequisites().filter(|[_, (_, task)]| [Task::Start, Task::Promote].contains(task));
+    let orderings = Vec::from_iter(starts.map(|[(first, _), (then, _)]| (top(first), top(then))));
+    let successors =
+        |resource| orderings.iter().filter(move |(first, _)| *first == resource).map(|(_, then)| *then);
+
+    [(one, other), (other, one)].into_iter().any(|(first, last)| {
+        let mut visited = BTreeSet::from([first]);
+        let mut unvisited = Vec::from_iter(successors(first).filter(|next| *next != last));
+        while let Some(resource) = unvisited.pop() {
+            if visited.insert(resource) {
+                unvisited.extend(successors(resource));
+            }
+        }
+        first != last && visited.contains(&last)
+    })
 }
 
 /// The administrator's meta attributes that a new first address takes over. Without them, a disabled virtual IP would start.

@@ -13,6 +13,10 @@ fn request(id: &str, addresses: &[&str], checks: &[&str]) -> Request {
 }
 
 fn add(cib: &mut Document, request: &Request) -> Changes {
+    try_add(cib, request).unwrap()
+}
+
+fn try_add(cib: &mut Document, request: &Request) -> Result<Changes, admin::Error> {
     let wanted = request.wanted().unwrap();
     let place = |address| Placed { address, is_configured: true, is_in_network: true };
     let id = request.id.as_deref().unwrap();
@@ -31,8 +35,8 @@ fn add(cib: &mut Document, request: &Request) -> Changes {
         converted: None,
     };
     let mut changes = Changes::default();
-    layout.build(cib, &mut changes).unwrap();
-    changes
+    layout.build(cib, &mut changes)?;
+    Ok(changes)
 }
 
 #[test]
@@ -144,6 +148,77 @@ fn the_remaining_address_inherits_the_meta_attributes_and_moves_of_the_first() {
     cib.remove(Resource::find(&cib, "vip").unwrap().node());
     add(&mut cib, &request("vip", &["192.0.2.11/24", "192.0.2.10/24"], &[]));
     assert!(Resource::find(&cib, "vip").is_none());
+}
+
+#[test]
+fn an_address_keeps_leading_when_it_is_put_into_a_group() {
+    let both = request("vip", &["192.0.2.10/24", "192.0.2.11/24"], &[]);
+    let mut cib = cib::empty_cib();
+    add(&mut cib, &both);
+    let resources = cib_model::find::resources(&mut cib);
+    let group = cib.append_with(resources, "group", &[("id", "site")]);
+    cib.move_to(Resource::find(&cib, "vip").unwrap().node(), group, None);
+
+    assert_eq!(vip::all(&cib)[0].leader.id(), "vip");
+    assert_eq!(Request::of(&vip::all(&cib)[0]), both);
+    assert!(add(&mut cib, &both).main.is_empty());
+}
+
+/// The outcome of keeping one of two addresses. The `running` ones are active on the only node.
+fn keep_only(kept: &str, running: &[&str], constraints: &str, meta: &[(&str, &str, &str)]) -> String {
+    let mut cib = cib::empty_cib();
+    add(&mut cib, &request("vip", &["192.0.2.10/24", "192.0.2.11/24"], &[]));
+    for (id, name, value) in meta {
+        let resource = Resource::find(&cib, id).unwrap().node();
+        cib_model::nvset::set_meta(&mut cib, resource, name, value);
+    }
+
+    let history = String::from_iter(running.iter().map(|id| {
+        format!(
+            "<lrm_resource id='{id}' class='ocf' provider='heartbeat' type='IPaddr2'><lrm_rsc_op id='{id}_last_0' \
+             operation_key='{id}_start_0' operation='start' call-id='1' rc-code='0' op-status='0' interval='0' \
+             transition-key='1:1:0:x'/></lrm_resource>"
+        )
+    }));
+    let status = format!(
+        "<status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'>\
+         <lrm id='1'><lrm_resources>{history}</lrm_resources></lrm></node_state></status>"
+    );
+    let text = cib
+        .to_text()
+        .replace("<status/>", &status)
+        .replace("<nodes/>", "<nodes><node id='1' uname='n1'/></nodes>");
+    let text = text.replace(
+        "</resources>",
+        "<primitive id='app' class='ocf' provider='pacemaker' type='Dummy'/></resources>",
+    );
+    let mut cib =
+        Document::parse(&text.replace("</constraints>", &format!("{constraints}</constraints>"))).unwrap();
+    try_add(&mut cib, &request("vip", &[kept], &[]))
+        .map_or_else(|error| error.to_string(), |_| "removed".into())
+}
+
+#[test]
+fn a_removal_that_would_harm_the_remaining_address_is_refused() {
+    let (first, second, both) = ("192.0.2.10/24", "192.0.2.11/24", ["vip", "vip-address"]);
+    let ban = "<rsc_location id='ban' rsc='vip-address' node='n1' score='-INFINITY'/>";
+    let disabled = [("vip-address", "target-role", "Stopped")];
+    let order =
+        |first: &str, then: &str| format!("<rsc_order id='{first}-{then}' first='{first}' then='{then}'/>");
+
+    for (outcome, expected) in [
+        (keep_only(second, &["vip"], "", &disabled), "vip-address does not run beside vip"),
+        (keep_only(first, &["vip"], ban, &[]), "vip-address does not run beside vip"),
+        (keep_only(first, &["vip"], "", &disabled), "removed"),
+        (keep_only(second, &both, "", &[("vip", "is-managed", "false")]), "vip is unmanaged"),
+        (
+            keep_only(second, &both, &(order("vip", "app") + &order("app", "vip-address")), &[]),
+            "ordered between",
+        ),
+        (keep_only(second, &both, &(order("app", "vip") + &order("app", "vip-address")), &[]), "removed"),
+    ] {
+        assert!(outcome.contains(expected), "{outcome}");
+    }
 }
 
 #[test]

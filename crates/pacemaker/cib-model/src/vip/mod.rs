@@ -254,12 +254,27 @@ pub fn all(cib: &Document) -> Vec<VirtualIp<'_>> {
         }
     }
 
-    for &(_, leader) in primitives.iter().filter(|(part, _)| *part == Part::Address) {
-        let Some(id) = leader.meta(OWNER) else {
-            found.extend(VirtualIp::legacy(cib, leader, &checks));
+    let own = constraint::all(cib).filter(|one| one.id().starts_with(CONSTRAINT_PREFIX));
+    let followers: BTreeSet<&str> = own
+        .filter(|one| one.kind() == constraint::Kind::Colocation)
+        .filter_map(|one| one.attr("rsc"))
+        .collect();
+
+    for &(_, address) in primitives.iter().filter(|(part, _)| *part == Part::Address) {
+        let Some(id) = address.meta(OWNER) else {
+            found.extend(VirtualIp::legacy(cib, address, &checks));
             continue;
         };
-        let Some(members) = owned.remove(id) else { continue };
+        let Some(mut members) = owned.remove(id) else { continue };
+
+        // The order in the CIB does not tell, because adding an address to a group changes it.
+        let leads =
+            |(part, one): &(Part, Resource<'_>)| *part == Part::Address && !followers.contains(one.id());
+        let mut leader = address;
+        if let Some(index) = members.iter().position(leads) {
+            members[..=index].rotate_right(1);
+            leader = members[0].1;
+        }
 
         let mut vip = VirtualIp { id, leader, members, checks: Vec::new(), is_legacy: false, cib };
         vip.checks = vip.followed(&checks, &bans);
