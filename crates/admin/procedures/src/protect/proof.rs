@@ -31,6 +31,9 @@ reports! {
         NoUptime { target: String, node: String, reason: String } = Other(
             "The fencing of {target} is not verified, and nothing was fenced: the test needs the uptime of {node}. {reason}"
         ),
+        Unobserved { node: String } = Other(
+            "{node} does not report its uptime, so the test would not notice its reset"
+        ),
         AwaitingBoot { target: String } = Other(
             "Waiting up to {} s for {target} to boot, or for its device to report that it is off", BOOT_TIMEOUT.as_secs()
         ),
@@ -195,6 +198,10 @@ impl Devices {
         devices
     }
 
+    fn lacks_port_status(&mut self, node: &str) -> bool {
+        self.isolating.clone().iter().any(|device| self.is_off(device, node).is_none())
+    }
+
     fn has_switched_off(&mut self, node: &str) -> bool {
         self.power.clone().iter().any(|device| self.is_off(device, node) == Some(true))
     }
@@ -214,8 +221,9 @@ impl Baseline {
     /// # Errors
     /// If the fencing could not be verified afterwards, so that the test would reset the node in vain.
     pub fn take(env: &mut Env<'_>, cib: &Document, target: &str) -> Result<Baseline, Error> {
-        let mut online = cib_model::nodes::members(cib);
-        online.retain(|node| cib_model::status::is_member(cib, node));
+        let (online, offline): (Vec<String>, Vec<String>) = cib_model::nodes::members(cib)
+            .into_iter()
+            .partition(|node| cib_model::status::is_member(cib, node));
 
         let mut devices = Devices::of(cib, &env.local_node()?, target)
             .map_err(|error| Error::failed(super::drill::fencing_failed(target, &error)))?;
@@ -223,7 +231,7 @@ impl Baseline {
             online.iter().map(|node| (node.clone(), devices.admitting(node))).collect();
         let has_isolation = admissions.get(target).is_some_and(|devices| !devices.is_empty());
 
-        let hosts = host::find_all(env.paths, &online)?;
+        let mut hosts = host::find_all(env.paths, &online)?;
         let mut known = BTreeMap::new();
         for (node, uptime) in uptimes(env, &hosts)? {
             match uptime {
@@ -235,6 +243,18 @@ impl Baseline {
                 }
             }
         }
+
+        // A wrong port can hit these nodes too. Guests are left out, because they are reset with their host.
+        let remotes = cib_model::nodes::remotes(cib).into_iter().filter(|node| node.name == node.resource);
+        let authenticated = host::known(env.paths)?.hosts;
+        for node in remotes.map(|node| node.name).chain(offline) {
+            let host = Vec::from_iter(authenticated.get(&node).cloned());
+            match uptimes(env, &host)?.remove(&node) {
+                Some(Ok(uptime)) => drop(known.insert(node, uptime)),
+                _ => env.warn(ProofReport::Unobserved { node }),
+            }
+            hosts.extend(host);
+        }
         Ok(Baseline { target: target.into(), devices, hosts, uptimes: known, admissions })
     }
 
@@ -242,12 +262,12 @@ impl Baseline {
     pub fn verify(mut self, env: &mut Env<'_>) -> Result<Verdict, Error> {
         let target = self.target.clone();
         let others: Vec<String> = self.admissions.keys().filter(|node| **node != target).cloned().collect();
-        if let Some(node) = others.iter().find(|node| self.ports_cut_off(node).contains(&Some(true))) {
+        if let Some(node) = others.iter().find(|node| self.ports_cut_off(node).contains(&true)) {
             return Ok(Verdict::HitOther(node.clone()));
         }
 
         let verdict = self.verify_target(env)?;
-        for node in others.into_iter().filter(|node| self.uptimes.contains_key(node)) {
+        for node in self.uptimes.keys().filter(|node| **node != target).cloned() {
             match self.was_reset(env, &node)? {
                 Some(false) => {}
                 Some(true) => return Ok(Verdict::HitOther(node)),
@@ -262,7 +282,7 @@ impl Baseline {
     fn verify_target(&mut self, env: &mut Env<'_>) -> Result<Verdict, Error> {
         let target = self.target.clone();
         let ports = self.ports_cut_off(&target);
-        if !ports.is_empty() && ports.iter().all(|port| *port == Some(true)) {
+        if !ports.is_empty() && !ports.contains(&false) {
             return Ok(Verdict::Isolated);
         }
         if !self.uptimes.contains_key(&target) {
@@ -274,7 +294,7 @@ impl Baseline {
         while began.elapsed() < BOOT_TIMEOUT {
             match self.was_reset(env, &target)? {
                 Some(true) => return Ok(Verdict::Reset),
-                Some(false) if ports.contains(&None) => return Ok(Verdict::NoStatus),
+                Some(false) if self.devices.lacks_port_status(&target) => return Ok(Verdict::NoStatus),
                 Some(false) => return Ok(Verdict::NotFenced),
                 None if self.devices.has_switched_off(&target) => return Ok(Verdict::Off),
                 None => {}
@@ -288,10 +308,10 @@ impl Baseline {
         Ok(Verdict::NotVerified(target))
     }
 
-    /// For each isolating device that admitted this node, whether it has cut it off, if it says.
-    fn ports_cut_off(&mut self, node: &str) -> Vec<Option<bool>> {
+    /// For each isolating device that admitted this node, whether it has cut it off.
+    fn ports_cut_off(&mut self, node: &str) -> Vec<bool> {
         let admitted = self.admissions.get(node).into_iter().flatten();
-        admitted.map(|device| self.devices.is_off(device, node)).collect()
+        admitted.map(|device| self.devices.is_off(device, node) == Some(true)).collect()
     }
 
     /// `None` if the node does not answer.
