@@ -73,6 +73,39 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
 }
 
 #[test]
+fn a_former_node_loses_its_access_to_a_remote_node() {
+    let Some(c) = with_remote_node("remote-revoke", 1) else { return };
+    let admits_stored_token = |file: &str| {
+        let known: serde_json::Value = serde_json::from_str(&c.ok("nodo2", &format!("cat {file}"))).unwrap();
+        let token = known["known_hosts"]["remote1"]["token"].as_str().unwrap();
+        c.run("nodo2", &format!("curl -skf -b token={token} https://172.31.0.151:2224/remote/check_auth")).0
+            == 0
+    };
+    c.ok("nodo2", "cp /var/lib/pcsd/known-hosts /run/earlier");
+    assert!(admits_stored_token("/run/earlier"));
+
+    c.ok("nodo1", "relevo revoke nodo3.example.com");
+    assert!(!admits_stored_token("/run/earlier"));
+    assert!(admits_stored_token("/var/lib/pcsd/known-hosts"));
+    c.ok("remote1", "! grep -s nodo1 /var/lib/pcsd/known-hosts");
+}
+
+#[test]
+fn a_fencing_test_notices_the_reset_of_a_remote_node() {
+    let Some(c) = with_remote_node("remote-proof", 1) else { return };
+    c.shorten_detection();
+    c.ok("nodo1", "pcs constraint location remote1 prefers nodo1.example.com");
+    c.ok("nodo1", "pcs stonith create power fence_lab");
+    c.ok("nodo1", "pcs stonith create wrong fence_lab pcmk_host_map=nodo2.example.com:remote1");
+    c.ok("nodo1", "pcs stonith level add 1 nodo2.example.com power wrong");
+    c.ok("nodo1", "pcs property set stonith-enabled=true && crm_resource --wait");
+
+    let (status, text) = c.run("nodo1", "relevo protect --test nodo2.example.com --yes");
+    assert!(status == 1 && !text.contains("Verified"), "{text}");
+    assert!(text.contains("remote1 was reset") || text.contains("remote1 does not report"), "{text}");
+}
+
+#[test]
 fn unauthenticated_and_broken_peers_do_not_disturb_a_remote_node() {
     if !test_support::has_tools(&["python3"]) {
         return;

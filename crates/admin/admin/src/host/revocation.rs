@@ -22,6 +22,10 @@ reports! {
              workstation or another cluster that has authenticated as hacluster must authenticate again too",
             quoted_list(former), former.join(" ")
         ),
+        OtherHosts { former: Vec<String>, hosts: Vec<String> } = Other(
+            "{} may still have valid tokens for {}. If you do not trust it, run 'pcs pcsd deauth' there, and then 'pcs host auth {}'",
+            quoted_list(former), quoted_list(hosts), hosts.join(" ")
+        ),
         NotRevoked { node: String, former: Vec<String>, reason: String } = Other(
             "{} can still reach the cluster through {node}, which has not revoked that access ({reason}). When {node} answers \
              again, run 'relevo revoke {}'",
@@ -74,9 +78,16 @@ pub fn end_access(
     members: &[String],
     former: &[String],
 ) -> Result<Vec<RevocationReport>, Error> {
-    let hosts = find_all(env.paths, members)?;
-    let (reached, mut renewals) = probe(env, hosts)?;
     let stored = stored(env)?;
+    let mut hosts = find_all(env.paths, members)?;
+    // If the cluster is stopped, the warning about other hosts names the remote and guest nodes instead.
+    if let Ok(cib) = env.load() {
+        let remotes = cib_model::nodes::remotes(&cib).into_iter();
+        hosts.extend(remotes.filter_map(|node| stored.hosts.get(&node.name).cloned()));
+    }
+    let nodes = Vec::from_iter(hosts.iter().map(|host| host.name.clone()));
+
+    let (mut reached, mut renewals) = probe(env, hosts)?;
     renewals.extend(renew(env, &stored, &reached, former)?);
 
     let (mut added, mut gaps) = (Vec::new(), Vec::new());
@@ -91,6 +102,8 @@ pub fn end_access(
         }
     }
 
+    // Remote nodes must not get the tokens of the cluster.
+    reached.retain(|host| members.contains(&host.name));
     let change = stored.change_request(&added, former);
     let replies = remote::query(env, &reached, "remote/known_hosts_change", &Body::data_json(&change))?;
     let node_list =
@@ -102,6 +115,14 @@ pub fn end_access(
 
     if !added.is_empty() {
         env.info(RevocationReport::Revoked { former: former.to_vec() });
+    }
+
+    let is_covered = |name: &String| {
+        nodes.contains(name) || former.contains(name) || added.iter().any(|host| host.name == *name)
+    };
+    let others = Vec::from_iter(stored.hosts.keys().filter(|name| !is_covered(name)).cloned());
+    if !others.is_empty() {
+        env.warn(RevocationReport::OtherHosts { former: former.to_vec(), hosts: others });
     }
     Ok(gaps)
 }
