@@ -120,9 +120,18 @@ fn add_preference(
     let resource = state.resource(index);
     match &resource.details {
         Details::Group(group) if group.colocated => {
-            let permission = scores.map(|score| {
+            let mut permission = scores.map(|score| {
                 score.map(|score| if score == Score::MINUS_INFINITY { score } else { Score::ZERO })
             });
+
+            // An unmanaged first member keeps the group on its node. As with Pacemaker, a ban does not stop the others there.
+            if let (Some(&first), None) = (resource.children.first(), resource.parent) {
+                let own = state.resource_state(first);
+                for &node in own.active_on.iter().filter(|_| !own.managed && own.blocked.is_none()) {
+                    permission.set(node, permission.get(node).map(|_| Score::ZERO));
+                }
+            }
+
             for (position, &member) in resource.children.iter().enumerate() {
                 tables[member].add(if position == 0 { scores } else { &permission }, reason);
             }

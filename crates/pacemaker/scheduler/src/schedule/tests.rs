@@ -343,6 +343,12 @@ fn group_with_dependents() -> Example {
 
 /// Pacemaker moves the group for `x`. The result must not depend on which dependent is banned.
 #[test]
+fn the_ban_of_a_group_stops_no_member_above_an_unmanaged_first_one() {
+    let example = Example::default().running("pool", "is-managed=false").running("target", "").grouped("g");
+    assert_eq!(calls(&example.ban("g", "n1").schedule()), [""; 0]);
+}
+
+#[test]
 fn the_ban_of_any_dependent_moves_its_group() {
     for banned in ["x", "y", "z", "indirect"] {
         let example = group_with_dependents().primitive("indirect", "").colocate("indirect", "y");
