@@ -146,9 +146,6 @@ def is_outstanding(cluster: Cluster, link: Link, node: str, moment: Moment) -> b
     if first.lowers_role():
         return any(not is_released(cluster, first.task, place, moment.planned) for place in places)
 
-    # An ordering ends with the deletion of its resource.
-    if cluster.is_deleted(first.resource):
-        return False
     leaving = {action.place for action in moment.beginning if action.task in ("stop", INVERSE[first.task])}
     return leaving.issuperset(places)
 
@@ -163,5 +160,8 @@ def broken_orderings(cluster: Cluster, action: Action, moment: Moment) -> Iterat
         return
 
     for link in awaited_links(cluster, step):
+        # An ordering ends with the deletion of either resource.
+        if cluster.is_deleted(step.resource) or cluster.is_deleted(link.first.resource):
+            continue
         if is_outstanding(cluster, link, action.place.node, moment):
             yield f"{step.task} {step.resource} precedes {link.first.task} {link.first.resource}"
