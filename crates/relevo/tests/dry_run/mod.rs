@@ -137,7 +137,7 @@ fn dry_runs_show_their_effects_and_change_nothing() {
         if matches!(verb, "do" | "sh") {
             if let Some(before) = before.take() {
                 assert_eq!(state(&c), before, "a dry run up to '{command}' has changed something");
-                earlier = Some(before).filter(|_| verb == "do");
+                earlier = (verb == "do").then_some(before);
             }
             c.ok(host, if verb == "sh" { command } else { &pcs });
         }

@@ -46,7 +46,9 @@ fn a_host_that_removes_itself_loses_its_access_also_with_a_token_that_was_never_
     assert_eq!(admitting(&c, &before), [true; 3]);
 
     let text = c.ok("nodo3", "pcs cluster node remove nodo3.example.com");
-    assert!(text.contains("pcs host auth nodo3.example.com") && !text.contains("Warning"), "{text}");
+    assert!(text.contains("pcs host auth nodo3.example.com"), "{text}");
+    // The only access that is left is the key that `trust` has copied.
+    assert!(text.matches("Warning").count() == 1 && text.contains("kept the key 'root@nodo1"), "{text}");
     assert_eq!(admitting(&c, &before), [false; 3]);
     assert_eq!(known_hosts(&c, "nodo3"), serde_json::json!({}));
     for node in ["nodo1", "nodo2"] {
