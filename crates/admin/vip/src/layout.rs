@@ -17,6 +17,7 @@ use cib_model::{Pairs, constraint, id};
 use xml::Document;
 
 use super::edit::{Edit, Primitive, Tie};
+use super::ownership::exclusive_parts;
 use super::request::{Address, Millis, TimedCheck, Wanted, default_rise};
 use super::{QuorumRule, fast, manage, pairs, references};
 
@@ -103,36 +104,6 @@ struct WantedCheck {
     is_required: bool,
     tests_role: bool,
     is_postponed: bool,
-}
-
-/// The parts of a virtual IP that nothing else needs, including those left over after its address was deleted.
-pub(super) fn exclusive_parts<'a>(cib: &'a Document, id: &str) -> Vec<Resource<'a>> {
-    let all = vip::all(cib);
-    let is_member =
-        |name: &str| name == id || Resource::find(cib, name).is_some_and(|one| one.meta(OWNER) == Some(id));
-    let has_other_reader = |check: &str| {
-        constraint::all(cib).any(|one| vip::reads_attribute(one, check) && !one.resources().any(is_member))
-    };
-    let is_followed = |check: &str| {
-        all.iter()
-            .filter(|vip| vip.id == id)
-            .flat_map(|vip| &vip.checks)
-            .any(|own| own.resource.id() == check)
-    };
-
-    let is_exclusive = |resource: &Resource<'_>| {
-        let name = resource.id();
-        let is_owned = resource.meta(OWNER) == Some(id);
-        match Part::by_agent(*resource) {
-            Some(part) if part.is_check() => {
-                (is_owned || is_followed(name) || vip::is_legacy_check(name, id)) && !has_other_reader(name)
-            }
-            Some(Part::Address) => is_owned || name == id && resource.meta(OWNER).is_none(),
-            Some(_) => is_owned,
-            None => false,
-        }
-    };
-    Resource::all(cib).filter(is_exclusive).collect()
 }
 
 fn list(words: impl IntoIterator<Item = String>) -> String {

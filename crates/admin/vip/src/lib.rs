@@ -18,6 +18,7 @@ mod manage;
 mod members;
 mod new_cluster;
 mod notes;
+mod ownership;
 mod place;
 mod plan;
 mod quorum;

@@ -13,7 +13,8 @@ use xml::Document;
 
 use super::apply::{Detail, is_detail, run_all};
 use super::layout::{Changes, Layout};
-use super::{QuorumRule, Request, SETTLE, Step, fast, layout, place, quorum};
+use super::ownership::exclusive_parts;
+use super::{QuorumRule, Request, SETTLE, Step, fast, place, quorum};
 
 reports! {
     pub(super) enum ManageReport {
@@ -295,7 +296,7 @@ fn remove_address(
 pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
     let cib = env.load()?;
     let (id, vip) = match find(&cib, name) {
-        Err(_) if !layout::exclusive_parts(&cib, name).is_empty() => (name, None),
+        Err(_) if !exclusive_parts(&cib, name).is_empty() => (name, None),
         found => found?,
     };
     if env.store.is_live() {
@@ -317,8 +318,7 @@ pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
         }
     }
 
-    let mut ids: Vec<String> =
-        layout::exclusive_parts(&cib, id).iter().map(|part| part.id().into()).collect();
+    let mut ids: Vec<String> = exclusive_parts(&cib, id).iter().map(|part| part.id().into()).collect();
     if ids.is_empty() {
         ids.push(id.into());
     }

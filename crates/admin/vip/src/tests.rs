@@ -4,7 +4,8 @@ use cib_model::resource::{Kind, Resource};
 use cib_model::vip;
 use xml::Document;
 
-use super::layout::{Changes, Layout, Placed, exclusive_parts};
+use super::layout::{Changes, Layout, Placed};
+use super::ownership::exclusive_parts;
 use super::{Millis, QuorumRule, Request, Role, fast};
 
 fn request(id: &str, addresses: &[&str], checks: &[&str]) -> Request {
