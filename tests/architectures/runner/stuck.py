@@ -74,6 +74,10 @@ DIFFERENCES = [
         "a promoted instance recovers below an unmanaged dependent, or its node shuts down",
         r"on-promoted \| unmanage b; (.*kill a|shutdown) .*",
     ),
+    Difference(
+        "the colocated prerequisite of an unmanaged resource has moved to another node",
+        r"stack \| unmanage b; ban a n1",
+    ),
 ]
 
 
