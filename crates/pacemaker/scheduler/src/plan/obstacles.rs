@@ -267,7 +267,11 @@ fn stalled_prerequisites(
         .map(|need| need.prerequisite.resource)
         .collect();
     for requirement in placement.requirements.iter().filter(|one| one.bond == Bond::Lasting) {
-        if is_kept_by_later_member(state, placement, requirement.dependent.resource) {
+        let dependent = requirement.dependent.resource;
+        let is_external = state.config.top(dependent) != state.config.top(requirement.prerequisite.resource);
+        if is_kept_by_later_member(state, placement, dependent)
+            || (is_external && keeps_earlier_member(state, outline, causes, dependent))
+        {
             stalled.insert(requirement.prerequisite.resource);
         }
     }
@@ -287,6 +291,22 @@ fn loses_partner(state: &ClusterState, outline: &Outline, causes: &Solution<Caus
         && partner.is_none_or(|partner| {
             state.config.primitives(partner).any(|part| is_leaving(Phase::Stop.of(part)))
         })
+}
+
+/// Whether a primitive is an unmanaged member of a group, in which an earlier member should leave its node.
+fn keeps_earlier_member(
+    state: &ClusterState,
+    outline: &Outline,
+    causes: &Solution<Cause>,
+    member: ResourceIdx,
+) -> bool {
+    let Some(group) = state.config.group_of(member) else { return false };
+    let earlier = state.resource(group).children.iter().take_while(|one| **one != member);
+    let mut stops = earlier.map(|one| Phase::Stop.of(*one));
+
+    is_released(state, member)
+        && is_stuck(state, Phase::Stop.of(member))
+        && stops.any(|stop| causes.has(stop) && !is_restart(state, outline, stop))
 }
 
 /// Whether a running member of a group would move to another node, if a later member had not failed to stop.

@@ -349,6 +349,13 @@ fn the_ban_of_a_group_stops_no_member_above_an_unmanaged_first_one() {
 }
 
 #[test]
+fn an_unmanaged_member_that_keeps_its_group_keeps_its_own_prerequisite_too() {
+    let example = Example::default().running("block", "").running("vip", "is-managed=false").grouped("g");
+    let example = example.running("server", "").order("server", "vip").ban("block", "n1").ban("server", "n1");
+    assert_eq!(calls(&example.schedule()), [""; 0]);
+}
+
+#[test]
 fn the_ban_of_any_dependent_moves_its_group() {
     for banned in ["x", "y", "z", "indirect"] {
         let example = group_with_dependents().primitive("indirect", "").colocate("indirect", "y");
