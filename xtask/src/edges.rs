@@ -24,7 +24,7 @@ const LAYERS: &[&[&str]] = &[
     &["corosync-core", "scheduler", "corosync-client", "knet", "remote", "crm-lang"],
     &["status", "health", "pacemaker-client"],
     &["agents"],
-    &["runner"],
+    &["runner", "connections"],
     &["simulate", "corosync"],
     &["snapshot", "scheduler-tests"],
     &["admin-base"],

@@ -9,6 +9,7 @@ mod cluster;
 mod common;
 mod compatibility;
 mod configuration;
+mod connections;
 mod crashes;
 mod crm_cluster;
 mod crm_configure;

@@ -61,6 +61,19 @@ pub fn forget_fencing(of: HistoryOf<'_>) -> Result<(), Error> {
     fencer.forget_history(of, FENCING_TIMEOUT_S)
 }
 
+/// Sets an attribute that the nodes keep in memory only, or removes it. A dry run does not mention it.
+pub fn set_private_attribute(nodes: &[String], name: &str, value: Option<&str>) -> Result<(), Error> {
+    if is_on() {
+        return Ok(());
+    }
+
+    let mut attributes = Attributes::open("relevo", &Place::Live)?;
+    for node in nodes {
+        attributes.update(&Update { name, value, node: Some(node), private: true, ..Update::default() })?;
+    }
+    Ok(())
+}
+
 /// Connections to the daemons that hold resource history and fail counts.
 pub struct HistoryClient {
     attributes: Attributes,

@@ -59,6 +59,8 @@ const HOOK_USER: Opt =
     Opt::single("hook-user", "USER[:GROUP]", "Run those commands as this user (default: root)");
 const PREFER_DELAY: Opt =
     Opt::single("prefer-delay", "TIME", "Return only after it has been healthy for this long");
+const HANDOVER: Opt =
+    Opt::single("handover", "TIME", "After a planned move, let open connections finish for this long");
 const APPLY: Opt = Opt::flag("apply", "Run the imported commands, and take over from keepalived");
 const GATEWAY: Opt = Opt::single("gateway", "ADDRESS", "Leave a node that cannot ping this address");
 const INTERFACE: Opt =
@@ -119,6 +121,7 @@ pub(crate) const COMMAND: Command = Command {
                 HOOK_USER,
                 PREFER,
                 PREFER_DELAY,
+                HANDOVER,
                 ID,
                 FAST,
                 QUORUM,
@@ -371,6 +374,7 @@ fn run_add(call: &Call) -> Exit {
         hook_user: call.value(HOOK_USER),
         prefer: call.value(PREFER),
         prefer_delay: call.parsed(PREFER_DELAY)?,
+        handover: call.parsed(HANDOVER)?,
         is_fast: call.has(FAST),
         quorum: quorum_rule(call)?,
     };
@@ -483,6 +487,12 @@ fn run_move(call: &Call) -> Exit {
     let node = call.operands.get(1).map(String::as_str);
     run(|context| {
         let id = vip::move_to(&mut context.env(), call.operand(), node)?;
+        let cib = context.load()?;
+        if let Some(moved) = cib_model::vip::find(&cib, &id) {
+            procedures::handover::await_end(&mut context.env(), |it| {
+                moved.addresses().any(|(_, ip)| ip == it.address)
+            })?;
+        }
         list(context, &[id])
     })
 }

@@ -4,6 +4,7 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
 
 pub mod declared;
+pub mod handover;
 mod idle;
 pub mod maintenance;
 mod planned_stops;

@@ -57,6 +57,14 @@ pub enum EventKind {
     Check {
         resource: String,
     },
+    /// The node has finished or reset the connections to a virtual IP that has moved.
+    Connections {
+        address: std::net::IpAddr,
+        finished: usize,
+        reset: usize,
+        /// The node that had them, if that is another one.
+        former: Option<String>,
+    },
     /// A transient node attribute has changed, and resource operations followed.
     Attribute {
         name: String,
@@ -149,6 +157,15 @@ pub(crate) fn of_entry(entry: &Entry, formatter: &mut Formatter) -> Option<Event
         )),
         Logged::Check { resource, node, failure } => {
             Some((node.clone(), EventKind::Check { resource: resource.clone() }, failure.clone()))
+        }
+        Logged::Connections { address, node, finished, reset, former } => {
+            let what = EventKind::Connections {
+                address: *address,
+                finished: *finished,
+                reset: *reset,
+                former: former.clone(),
+            };
+            Some((node.clone(), what, None))
         }
         Logged::Quorum { has } => Some((String::new(), EventKind::Quorum { has: *has }, None)),
         Logged::Fenced { node, action, by, failure } => {

@@ -19,7 +19,7 @@ use xml::Document;
 use super::edit::{Edit, Primitive, Tie};
 use super::ownership::exclusive_parts;
 use super::request::{Address, Millis, TimedCheck, Wanted, default_rise};
-use super::{QuorumRule, fast, manage, pairs, references};
+use super::{QuorumRule, fast, pairs, references};
 
 /// A failed start is tried again after this time.
 const RETRY: (&str, &str) = ("failure-timeout", "60s");
@@ -336,7 +336,7 @@ impl Builder<'_> {
 
         let current = wanted.current(found);
         let is_managed = |name: &str| match name {
-            vip::FAST | vip::QUORUM => true,
+            vip::FAST | vip::QUORUM | vip::HANDOVER => true,
             // A shared check keeps its first owner.
             OWNER => found.meta(OWNER).is_none(),
             // The majority rule keeps a stricter value of the administrator's.
@@ -375,6 +375,7 @@ impl Builder<'_> {
         let layout = self.layout;
         // Each address records the choice, because any of them may become the first.
         let chosen_quorum = QuorumRule::stored_choice(layout.wanted.request, existing);
+        let handover = layout.wanted.request.handover.map(|time| time.to_string()).unwrap_or_default();
         let mut ids = Vec::new();
         for place in &layout.places {
             let ip = Some(place.address.ip);
@@ -413,6 +414,7 @@ impl Builder<'_> {
             let mut primitive = self.primitive(Part::Address, &id, parameters);
             primitive.meta.set(vip::FAST, &layout.saved_token);
             primitive.meta.set(vip::QUORUM, chosen_quorum);
+            primitive.meta.set(vip::HANDOVER, &handover);
             self.ensure(primitive)?;
             self.addresses.push(id);
         }
@@ -454,7 +456,7 @@ impl Builder<'_> {
     fn service(&mut self) -> Result<(), Error> {
         let Some(unit) = self.layout.wanted.unit else { return Ok(()) };
         let first_tie = self.ties.len();
-        let found = manage::with_unit(self.before, unit);
+        let found = vip::with_unit(self.before, unit);
         if self.layout.converted.is_some() && !found.is_some_and(|found| found.outermost().is(Kind::Clone)) {
             // The administrator runs the service in another way.
             return Ok(());

@@ -59,11 +59,6 @@ pub(super) fn with_address(cib: &Document, ip: IpAddr) -> Option<Resource<'_>> {
     addresses(cib).find(|(_, own)| *own == ip).map(|(resource, _)| resource)
 }
 
-/// The primitive that runs this service, with an agent of any class.
-pub(super) fn with_unit<'a>(cib: &'a Document, unit: &str) -> Option<Resource<'a>> {
-    Resource::all(cib).find(|resource| resource.agent().kind.trim_end_matches(".service") == unit)
-}
-
 fn ip_of(address: &str) -> Option<IpAddr> {
     address.split(['/', '@']).next()?.parse().ok()
 }
@@ -260,7 +255,7 @@ fn remove_address(
     let mut wanted = request.wanted()?;
     // A service that the administrator has deleted, or runs in another way, must not be added again.
     let is_cloned =
-        |unit: &&str| with_unit(cib, unit).is_some_and(|service| service.outermost().is(Kind::Clone));
+        |unit: &&str| vip::with_unit(cib, unit).is_some_and(|service| service.outermost().is(Kind::Clone));
     wanted.unit = wanted.unit.filter(is_cloned);
 
     let layout = Layout {
@@ -333,7 +328,7 @@ pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
         env.info(ManageReport::Removed { id: id.into(), addresses });
     }
 
-    if let Some(service) = vip.and_then(|vip| with_unit(&cib, vip.unit()?)) {
+    if let Some(service) = vip.and_then(|vip| vip::with_unit(&cib, vip.unit()?)) {
         env.info(ManageReport::ServiceKept { id: service.id().into() });
     }
     Ok(())

@@ -257,7 +257,7 @@ impl Planner {
         self.notes.extend(quorum::notes(&layout, &self.site));
 
         let dropped = existing.as_ref().and_then(VirtualIp::unit).filter(|unit| wanted.unit != Some(*unit));
-        if let Some(service) = dropped.and_then(|unit| manage::with_unit(before, unit)) {
+        if let Some(service) = dropped.and_then(|unit| cib_model::vip::with_unit(before, unit)) {
             env.warn(ManageReport::ServiceKept { id: service.id().into() });
         }
         self.ids.push(candidate.id.clone());
@@ -282,7 +282,7 @@ impl Planner {
     fn plan_check_results(&mut self, env: &Env<'_>, candidate: &Candidate<'_>, is_unit_running: bool) {
         let Candidate { wanted, surveys, before, .. } = candidate;
         let starts_service = surveys.iter().any(|(_, survey)| !survey.is_unit_active)
-            && wanted.unit.is_some_and(|unit| manage::with_unit(before, unit).is_none());
+            && wanted.unit.is_some_and(|unit| cib_model::vip::with_unit(before, unit).is_none());
         for (_, must_pass) in &mut self.changes.new_checks {
             *must_pass &= starts_service && !env.force.has(ForceFlag::Force);
         }

@@ -11,9 +11,9 @@ use cib_model::vip::{self, QuorumReason, QuorumRules, VirtualIp};
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
+use super::Request;
 use super::layout::Layout;
 use super::site::Site;
-use super::{Request, manage};
 
 reports! {
     enum QuorumReport {
@@ -115,7 +115,7 @@ pub(super) fn notes(layout: &Layout<'_>, site: &Site) -> Vec<String> {
     if !quorum.dependents.is_empty() {
         notes.push(format!("With {}=false, a minority keeps the address without {dependents}.", vip::QUORUM));
     }
-    let service = layout.wanted.unit.and_then(|unit| manage::with_unit(&site.cib, unit));
+    let service = layout.wanted.unit.and_then(|unit| cib_model::vip::with_unit(&site.cib, unit));
     if let Some(service) = service.filter(|service| vip::needs_quorum(*service)) {
         let service = service.id();
         notes.push(format!(

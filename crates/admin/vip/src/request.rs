@@ -13,7 +13,7 @@ use agents::vip_notify::Role;
 use agents::vip_route;
 use base::shell::word;
 use cib_model::resource::Resource;
-use cib_model::vip::{Part, VirtualIp};
+use cib_model::vip::{MAX_HANDOVER_MS, Part, VirtualIp};
 use serde::{Deserialize, Serialize};
 
 use super::{QuorumRule, fast};
@@ -39,6 +39,7 @@ reports! {
             "{text:?} is not a route such as '203.0.113.0/24 via 192.0.2.1'; its options are {}", vip_route::OPTIONS.join(", ")
         ),
         Count = Other("fall and rise are numbers from {} to {}", COUNTS.start(), COUNTS.end()),
+        LongHandover = Other("--handover may be at most {} minutes, because a shutdown waits for it", MAX_HANDOVER_MS / 60_000),
         PerCheck { option: &'static str } = Other("--{option} needs a service or a check; give it after the check to which it applies"),
         Placeholder { option: &'static str } = Other("--{option} has a placeholder in place of a secret; 'relevo vip config' prints the stored value"),
         Needs { option: &'static str, other: &'static str } = Other("{option} needs {other}"),
@@ -122,6 +123,9 @@ pub struct Request {
     /// The node to which the address returns whenever that node is healthy.
     pub prefer: Option<String>,
     pub prefer_delay: Option<Millis>,
+    /// How long the former holder may finish its connections after a planned move.
+    #[serde(default)]
+    pub handover: Option<Millis>,
     /// Set explicit timeouts for the fastest failover.
     pub is_fast: bool,
     /// Without this, a stored virtual IP keeps its rule, and a new one needs quorum only with fencing.
@@ -334,6 +338,7 @@ impl Request {
             hook_user: of_hook("user"),
             prefer: vip.preferred_node().map(str::to_string),
             prefer_delay: of_checks("stable_ms").and_then(|text| text.parse().ok()).map(Millis),
+            handover: vip.handover_ms().map(Millis),
             is_fast: fast::saved_by(vip).is_some(),
             quorum: QuorumRule::chosen_for(vip),
             ..Request::default()
@@ -448,6 +453,7 @@ impl Request {
             ("hook-user", texts(&self.hook_user)),
             ("prefer", texts(&self.prefer)),
             ("prefer-delay", texts(self.prefer_delay)),
+            ("handover", texts(self.handover)),
         ]);
         options
     }
@@ -508,6 +514,10 @@ impl Request {
         }
         if self.fall.iter().chain(&self.rise).any(|count| !COUNTS.contains(count)) {
             return Err(RequestReport::Count);
+        }
+
+        if self.handover.is_some_and(|time| time.0 > MAX_HANDOVER_MS) {
+            return Err(RequestReport::LongHandover);
         }
 
         let needs = |option, other| Err(RequestReport::Needs { option, other });

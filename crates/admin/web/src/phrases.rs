@@ -307,6 +307,16 @@ pub fn event(l: Language, event: &Event) -> String {
             "A probe found {id} running on {node}.",
             "Un sondeo encontró {id} en ejecución en {node}."
         ),
+        EventKind::Connections { address, reset, former: Some(former), .. } => say!(
+            l,
+            "Connections to {address} that {former} had: {reset} reset by {node}.",
+            "Conexiones a {address} que tenía {former}: {reset} cortadas por {node}."
+        ),
+        EventKind::Connections { address, finished, reset, former: None } => say!(
+            l,
+            "Connections to {address} on {node}: {finished} finished, {reset} reset.",
+            "Conexiones a {address} en {node}: {finished} terminadas, {reset} cortadas."
+        ),
         EventKind::Check { resource } => match &event.failure {
             Some(reason) => say!(
                 l,

@@ -1,4 +1,4 @@
-//! Netlink messages, attributes, requests and replies. Their meaning is handled in [`crate::rtnl`].
+//! Netlink messages, attributes, requests and replies. Each family has its own module.
 
 use crate::{Errno, Result, check};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd};

@@ -7,8 +7,8 @@ use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 
 const LINK_BYTES: usize = 16;
 const ADDRESS_BYTES: usize = 8;
-const ROUTE_BYTES: usize = 12;
-const NEIGHBOUR_BYTES: usize = 12;
+pub(crate) const ROUTE_BYTES: usize = 12;
+pub(crate) const NEIGHBOUR_BYTES: usize = 12;
 const CREATE: i32 = libc::NLM_F_CREATE | libc::NLM_F_EXCL | libc::NLM_F_ACK;
 const DUMP: i32 = libc::NLM_F_DUMP;
 const INFO_KIND: u16 = 1;
@@ -122,7 +122,7 @@ pub enum Change {
 
 /// A socket for querying and changing the network configuration.
 #[derive(Debug)]
-pub struct Rtnl(Socket);
+pub struct Rtnl(pub(crate) Socket);
 
 impl Rtnl {
     pub fn open() -> Result<Rtnl> {
@@ -206,6 +206,7 @@ impl Rtnl {
         self.0.request(message).map(drop)
     }
 
+    /// The addresses of all interfaces, without the copies that only [linger](crate::linger).
     pub fn addresses(&mut self) -> Result<Vec<Address>> {
         let replies = self.0.request(Message::new(libc::RTM_GETADDR, DUMP, &[0; ADDRESS_BYTES]))?;
         Ok(replies.iter().filter_map(parse_address).collect())
@@ -341,14 +342,14 @@ fn parse_change(reply: &Reply) -> Option<Change> {
     }
 }
 
-fn family_and_bytes(ip: IpAddr) -> (u8, Vec<u8>) {
+pub(crate) fn family_and_bytes(ip: IpAddr) -> (u8, Vec<u8>) {
     match ip {
         IpAddr::V4(ip) => (libc::AF_INET as u8, ip.octets().to_vec()),
         IpAddr::V6(ip) => (libc::AF_INET6 as u8, ip.octets().to_vec()),
     }
 }
 
-fn ip_from(bytes: &[u8]) -> Option<IpAddr> {
+pub(crate) fn ip_from(bytes: &[u8]) -> Option<IpAddr> {
     match bytes.len() {
         4 => Some(Ipv4Addr::from(<[u8; 4]>::try_from(bytes).ok()?).into()),
         16 => Some(Ipv6Addr::from(<[u8; 16]>::try_from(bytes).ok()?).into()),
@@ -368,7 +369,7 @@ fn link_body(index: u32, flags: u32, mask: u32) -> [u8; LINK_BYTES] {
     body
 }
 
-fn address_body(family: u8, prefix: u8, index: u32) -> [u8; ADDRESS_BYTES] {
+pub(crate) fn address_body(family: u8, prefix: u8, index: u32) -> [u8; ADDRESS_BYTES] {
     let mut body = [0; ADDRESS_BYTES];
     body[0] = family;
     body[1] = prefix;
@@ -401,6 +402,11 @@ fn parse_address(reply: &Reply) -> Option<Address> {
     let attributes: Attributes<'_> = reply.attributes(ADDRESS_BYTES);
     let local =
         attributes.clone().find(libc::IFA_LOCAL).or_else(|| attributes.clone().find(libc::IFA_ADDRESS))?;
+    let label = attributes.clone().find(libc::IFA_LABEL).map(text).unwrap_or_default();
+    if label == crate::linger::LABEL {
+        return None;
+    }
+
     Some(Address {
         index: u32_at(fixed, 4)?,
         ip: ip_from(local)?,
@@ -409,7 +415,7 @@ fn parse_address(reply: &Reply) -> Option<Address> {
             IpAddr::V4(ip) => Some(ip),
             IpAddr::V6(_) => None,
         }),
-        label: attributes.clone().find(libc::IFA_LABEL).map(text).unwrap_or_default(),
+        label,
         metric: attributes.clone().find(IFA_RT_PRIORITY).and_then(|m| u32_at(m, 0)).unwrap_or(0),
         flags: attributes
             .find(libc::IFA_FLAGS)

@@ -139,6 +139,12 @@ impl Formatter {
                 Some(reason) => format!("{resource} on {node}: the check failed: {reason}"),
                 None => format!("{resource} on {node}: the check passes again"),
             },
+            Event::Connections { address, node, finished, reset, former } => match former {
+                Some(former) => {
+                    format!("connections to {address} that {former} had: {reset} reset by {node}")
+                }
+                None => format!("connections to {address} on {node}: {finished} finished, {reset} reset"),
+            },
             Event::Started { node } => format!("the cluster was started on {node}"),
             Event::Stopped { node } => format!("the cluster was stopped on {node}"),
             Event::Joined { node } => format!("{node} joined the cluster"),

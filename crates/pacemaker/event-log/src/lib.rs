@@ -154,6 +154,17 @@ pub enum Event {
         disabled: Vec<String>,
         enabled: Vec<String>,
     },
+    /// What has become of the connections to a virtual IP that has left a node.
+    Connections {
+        address: std::net::IpAddr,
+        /// The node that has finished or reset them.
+        node: String,
+        finished: usize,
+        reset: usize,
+        /// The node that had them, if it could not reset them itself.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        former: Option<String>,
+    },
     Decided(decision::Decision),
     /// A change of the faults. It tells the availability of failed checks, and earlier releases derive incidents from it.
     Health(health::Report),

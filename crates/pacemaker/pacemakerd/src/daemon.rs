@@ -14,6 +14,7 @@ use event_log::{Entry, Event};
 use pacemaker_core::recording::Origin;
 use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Restored, SavedStatus};
 use pacemaker_wire::own::cib::{GROUPS, GroupNames};
+use pacemaker_wire::own::connections as wire_connections;
 use remote_transport::Links;
 use runner::{Ended, Runner, own_agents};
 use sys::background::{JobEnd, Jobs};
@@ -49,6 +50,7 @@ use crate::store::saved_state::{self, Inherited, SavedState};
 use crate::store::saver::Saver;
 use crate::supervisor::heartbeat::{self, Heartbeat, Serving};
 use crate::supervisor::recent_failures::RecentFailures;
+use crate::virtual_ips::VirtualIps;
 
 const TOKEN_SIGNAL: u64 = 1;
 const TOKEN_QUORUM: u64 = 2;
@@ -80,6 +82,8 @@ pub enum StartError {
     Endpoint(#[from] qb::ServerError),
     #[error("system call failed: {0}")]
     System(#[from] sys::Errno),
+    #[error("cannot start a thread: {0}")]
+    Thread(std::io::Error),
 }
 
 /// The whole daemon.
@@ -126,6 +130,7 @@ pub struct Daemon {
     pub(crate) watcher: Option<Watcher>,
     pub(crate) vanished: Vanished,
     pub(crate) network: Network,
+    pub(crate) virtual_ips: VirtualIps,
     sbd: crate::sbd::Watch,
     /// When to look for virtual IPs on interfaces that are down.
     pub(crate) interface_check_ms: Option<u64>,
@@ -206,6 +211,8 @@ impl Daemon {
         poller.add(&*announcements.wake, TOKEN_ANNOUNCEMENTS, Interest::READ)?;
         let health = HealthWatch::start(identity.name.clone(), log.clone(), announcer.clone());
         let host = HostWatch::start(identity.name.clone(), announcer.clone());
+        let virtual_ips =
+            VirtualIps::start(&identity, announcer.clone(), log.clone()).map_err(StartError::Thread)?;
         let missed = Gap::before(announcements::now_ms(), &event_store::file());
         let missed_answers = Jobs::new(&poller, TOKEN_MISSED_EVENTS)?;
         let saved = SavedState::new(saved_state::DIRECTORY);
@@ -252,6 +259,7 @@ impl Daemon {
             watcher,
             vanished: Vanished::default(),
             network: Network::default(),
+            virtual_ips,
             sbd: crate::sbd::Watch::default(),
             interface_check_ms: Some(0),
             short_timeouts: ShortTimeouts::default(),
@@ -326,6 +334,7 @@ impl Daemon {
         }
         let mut ready: Vec<Ready> = Vec::new();
         loop {
+            self.follow_virtual_ips();
             self.pump();
             while self.write_collected() {
                 self.pump();
@@ -549,8 +558,10 @@ impl Daemon {
                     if group == Group::Controller && matches!(event, GroupEvent::Members(_)) {
                         self.departure = Some(member.departure.clone());
                     }
-                    // The event log must have a decision before the results of its actions.
-                    if matches!(group, Group::Cib | Group::Fencer)
+                    // The event log must have a decision before the results of its actions, and a node must know of a
+                    // handover before it starts the address.
+                    let is_order = group == Group::Controller && matches!(event, GroupEvent::Message { .. });
+                    if (is_order || matches!(group, Group::Cib | Group::Fencer))
                         && let Some(manager) = self.bus.iter().position(|it| it.group == Group::Manager)
                     {
                         self.bus_events(manager);
@@ -573,6 +584,7 @@ impl Daemon {
             GroupEvent::Members(members) => {
                 if group == Group::Manager {
                     self.request_missed_events(&members.nodes);
+                    self.virtual_ips.connections.handle_members(&members.nodes, &members.dead);
                 }
                 self.handle_input(Input::Members { group, members });
             }
@@ -586,6 +598,9 @@ impl Daemon {
                 }
                 let (from, text) = (message.from_name, message.text);
                 match Document::parse(&text) {
+                    Ok(content) if let Some(text) = wire_connections::decode(content.root_element()) => {
+                        self.receive_connections(connections::Node { id: node, name: from }, &text)
+                    }
                     Ok(content) if group == Group::Manager => self.receive_missed_events(&from, &content),
                     Ok(content) => self.hand_over(group, node, from, content),
                     Err(_) => self.handle_input(Input::Unreadable { group, from, is_direct, text }),

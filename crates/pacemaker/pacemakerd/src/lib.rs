@@ -37,6 +37,7 @@ mod signals;
 mod store;
 mod supervisor;
 mod time_sync;
+mod virtual_ips;
 
 pub use certificates::expiring_certificates;
 pub use cib_server::{AUTHENTICATE, authenticate_main};

@@ -78,12 +78,14 @@ impl Daemon {
     }
 
     fn run_agent(&mut self, call_id: i32, operation: Operation) {
+        self.before_operation(call_id, &operation);
         if let Some(finish) = self.runner.start(call_id, operation) {
             self.operation_ended(call_id, finish);
         }
     }
 
     fn operation_ended(&mut self, call_id: i32, finish: Finish) {
+        self.after_operation(call_id, &finish);
         self.handle_input(Input::OperationEnd { call_id, finish });
     }
 

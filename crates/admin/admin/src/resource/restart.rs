@@ -6,7 +6,7 @@ use cib_model::find::resource_ids;
 use cib_model::id;
 use cib_model::nvset::{self, SetKind};
 use cib_model::resource::{Kind, Resource};
-use cib_model::vip::Part;
+use cib_model::vip::{self, Part};
 use pacemaker_client::placement::{self, Placement};
 use xml::{Document, Element, NodeId};
 
@@ -15,7 +15,7 @@ use super::state::Instance;
 use super::{State, fence_device_deprecated, invalid};
 use crate::report::{common, quoted_list};
 use crate::verify::scheduler_options;
-use crate::{Env, Error, Report, reports};
+use crate::{Env, Error, Report, daemon_calls, reports};
 
 reports! {
     pub enum RestartReport {
@@ -133,6 +133,7 @@ pub fn restart_with_progress(
     let ban_from = node.filter(|_| target.kind().is_multi_instance());
     let by_ban = ban_from.is_some();
 
+    let _notice = RestartNotice::give(&doc, &before, timeout_s);
     let hold = env.change(|_, doc| Ok(Hold::apply(doc, id, ban_from)))?;
     progress(RestartStep::Stopping { by_ban });
     let stopped = complete(env, id, "shutdown", timeout_s, |now| {
@@ -247,6 +248,39 @@ fn lasting_instances(doc: &Document, state: &State) -> BTreeMap<String, usize> {
         counts.iter_mut().for_each(|(id, count)| *count = later.get(id).copied().unwrap_or(0).min(*count));
     }
     counts
+}
+
+/// Tells the holders of virtual IPs that a stop is part of a restart, so that they keep their connections. Without it the
+/// restart still works, so errors are ignored.
+struct RestartNotice {
+    holders: Vec<String>,
+}
+
+impl RestartNotice {
+    /// How long the notice can outlast a command that is interrupted.
+    const MAX_S: u64 = 300;
+
+    fn give(doc: &Document, state: &State, timeout_s: u64) -> RestartNotice {
+        let all = vip::all(doc);
+        let holders = BTreeSet::from_iter(all.iter().flat_map(|vip| state.active(vip.leader.id()).started));
+        let notice = RestartNotice { holders: Vec::from_iter(holders) };
+
+        let until_s = sys::clock::now_s().saturating_add_unsigned(timeout_s.min(Self::MAX_S));
+        notice.set(Some(&until_s.to_string()));
+        notice
+    }
+
+    fn set(&self, value: Option<&str>) {
+        if !self.holders.is_empty() {
+            let _ = daemon_calls::set_private_attribute(&self.holders, vip::RESTART_ATTRIBUTE, value);
+        }
+    }
+}
+
+impl Drop for RestartNotice {
+    fn drop(&mut self) {
+        self.set(None);
+    }
 }
 
 /// The ids of the elements that were written to keep a resource stopped.

@@ -2,6 +2,7 @@
 
 mod addresses;
 mod cluster;
+mod kernel;
 mod others;
 mod readings;
 mod resources;
@@ -147,6 +148,7 @@ fn run(call: &Call) -> i32 {
     };
     findings.extend(expiring_certificates().filter(|_| !call.has(RESOURCES)));
     findings.extend(cib.iter().filter(|_| is_live).flat_map(addresses::conflicts));
+    findings.extend(cib.iter().filter(|_| !call.has(RESOURCES)).flat_map(kernel::missing_features));
     let timeouts = Detection::read().ok().flatten().filter(|_| !call.has(RESOURCES));
     let paths = admin::Paths::default();
     let own_sbd = match (!call.has(RESOURCES)).then(|| admin::sbd::local::state(&paths)).transpose() {

@@ -8,6 +8,7 @@ use admin::resource::forecast;
 use admin::store::MemoryStore;
 use admin::{Env, Error, Paths, Report, Wait, reports};
 use cib_model::resource::Resource;
+use cib_model::vip::VirtualIp;
 use simulate::what_if::{self, Change, Outlook, Scenario};
 use snapshot::health::{Origin, Reason};
 use xml::Document;
@@ -17,7 +18,7 @@ use super::lock::Lock;
 use super::view::View;
 use super::watch::Watch;
 use super::{Obstacle, strays};
-use crate::planned_stops;
+use crate::{handover, planned_stops};
 
 /// The default timeout of a drain and of its undoing.
 pub const DRAIN_TIMEOUT_S: u64 = 600;
@@ -135,12 +136,23 @@ impl Withdrawal<'_> {
     pub fn run(&self, env: &mut Env<'_>) -> Result<(), Error> {
         let node = self.node;
         let mut watch = Watch::begin(env, self.excused)?;
+        let longest_ms = cib_model::vip::all(&env.load()?).iter().filter_map(VirtualIp::handover_ms).max();
+        let handover_s = u64::from(longest_ms.unwrap_or(0).div_ceil(1_000));
         set_standby(env, node, true)?;
 
         let statement = format!("the services work without {node}");
-        let goal = Goal { statement, timeout_s: self.timeout_s, settle_s: self.settle_s };
+        let timeout_s = self.timeout_s.saturating_add(handover_s);
+        let goal = Goal { statement, timeout_s, settle_s: self.settle_s };
+
+        let mut handover = handover::Progress::default();
         let drained = procedure::verify(env, &goal, |env| {
+            // The cluster may be busy until the handover has ended, and may begin one while it is observed.
+            handover.is_under_way(env, |it| it.node == node)?;
             let view = watch.observe(env)?;
+            if handover.is_under_way(env, |it| it.node == node)? {
+                return Err(Unmet::NotYet(Obstacle::HandingOver { node: node.into() }.into()));
+            }
+
             view.require_drained(node, self.excused)?;
             Ok(view)
         });

@@ -58,6 +58,7 @@ reports! {
             "{resource} has a negative promotion score on {node}, so it may not be replicating there; repair it, or give \
              --allow-unpromotable {resource} if that score is normal"
         ),
+        HandingOver { node: String } = Other("{node} is still finishing connections"),
         Unmonitored = Other("the next monitor is not yet due"),
         Busy { actions: String } = Other("{actions}"),
     }

@@ -16,7 +16,10 @@ const REPLY_V4: u8 = 0;
 const REPLY_V6: u8 = 129;
 
 /// Those of these addresses of one family that answer within `wait`.
-pub(super) fn responders(link: &Link, addresses: &[IpAddr], wait: Duration) -> io::Result<BTreeSet<IpAddr>> {
+///
+/// # Errors
+/// If the requests cannot be sent.
+pub fn responders(link: &Link, addresses: &[IpAddr], wait: Duration) -> io::Result<BTreeSet<IpAddr>> {
     let mut found = BTreeSet::new();
     let (family, protocol) = match addresses.first() {
         Some(IpAddr::V4(_)) => (AddressFamily::INET, ipproto::ICMP),

@@ -22,6 +22,7 @@ use cib_model::vip::OWNED_PARAMETER;
 use config::Config;
 pub(crate) use conflict::served_elsewhere;
 pub use conflict::{other_owner, rivals};
+pub use echo::responders;
 pub use packaged::Packaged;
 use place::{Place, Unplaced};
 pub use place::{choose, contains};
@@ -184,6 +185,12 @@ pub fn run(action: &Task, parameters: &Parameters) -> Outcome {
         _ => false,
     };
     if is_tolerated { Outcome::of(OcfExit::OK) } else { outcome }
+}
+
+/// The interface on which the address would start.
+pub fn interface(parameters: &Parameters) -> Option<Link> {
+    let config = Config::read(parameters).ok()?;
+    Some(place::find(&mut Rtnl::open().ok()?, &config).ok()?.link)
 }
 
 fn has_place(kernel: &mut Rtnl, config: &Config) -> bool {

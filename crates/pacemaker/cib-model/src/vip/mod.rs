@@ -19,6 +19,17 @@ use crate::{nodes, status};
 pub const OWNER: &str = "relevo-vip";
 /// The parameter by which the daemon tells the agent that an address is one of `relevo vip`.
 pub const OWNED_PARAMETER: &str = "CRM_meta_relevo_vip";
+/// The meta attribute of an address with `--handover`: how long its connections may take to finish after a planned move.
+pub const HANDOVER: &str = "relevo-vip-handover";
+/// A clean stop waits for a handover, and must end well within the default of `shutdown-escalation`.
+pub const MAX_HANDOVER_MS: u32 = 600_000;
+/// The parameter of an address's stop that names the node on which it will start again.
+pub const NEXT_NODE_PARAMETER: &str = "CRM_meta_relevo_next_node";
+/// The parameter of an address's stop that has the value of [`HANDOVER`], if the move is planned.
+pub const HANDOVER_PARAMETER: &str = "CRM_meta_relevo_handover";
+/// A private node attribute with a Unix time in seconds. Until then a command is restarting a resource, which to the scheduler
+/// looks like disabling it.
+pub const RESTART_ATTRIBUTE: &str = "relevo-restart-until";
 /// The meta attribute of an address with `--fast`: the earlier timeouts, as `TOKEN,TOKEN_COEFFICIENT`.
 pub const FAST: &str = "relevo-vip-fast";
 /// The meta attribute of an address that was given `--quorum` (true), or whose dependents the administrator has declared
@@ -298,6 +309,11 @@ pub fn resource_id<'a>(cib: &'a Document, name: &'a str) -> &'a str {
     find(cib, name).map_or(name, |vip| vip.leader.id())
 }
 
+/// The primitive that runs this service, with an agent of any class.
+pub fn with_unit<'a>(cib: &'a Document, unit: &str) -> Option<Resource<'a>> {
+    Resource::all(cib).find(|resource| resource.agent().kind.trim_end_matches(".service") == unit)
+}
+
 /// The primitives that only support a virtual IP. Relevo's own displays omit them unless they fail.
 pub fn helpers(cib: &Document) -> BTreeSet<String> {
     let mut ids = BTreeSet::new();
@@ -422,6 +438,12 @@ impl<'a> VirtualIp<'a> {
         let mut values =
             self.parts(Part::Address).filter_map(|address| base::parse_bool(address.meta(QUORUM)?));
         values.find(|is_needed| *is_needed == self.has_majority_rule())
+    }
+
+    /// The value of [`HANDOVER`].
+    pub fn handover_ms(&self) -> Option<u32> {
+        let ms = base::configured_interval_ms(self.leader.meta(HANDOVER)?).filter(|ms| *ms > 0)?;
+        Some(ms.min(MAX_HANDOVER_MS.into()) as u32)
     }
 
     /// The systemd unit that must be active.

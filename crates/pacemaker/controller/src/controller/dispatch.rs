@@ -1,6 +1,7 @@
 //! Dispatches the actions of a transition to nodes, the fencer and controllers, and handles the results of fencing.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use base::{NodeId, Task};
 use xml::{Document, Element};
@@ -34,6 +35,9 @@ impl Controller {
         }
 
         while let Some(graph) = self.transitions.graph_mut(transition) {
+            if self.final_stop.is_none() {
+                self.lingering.hold_actions(env.cib, graph);
+            }
             let fired = graph.fire(env.now_ms);
             if fired.is_empty() {
                 break;
@@ -133,6 +137,14 @@ impl Controller {
         for node in downed.filter_map(|node| node.attr("id")) {
             let evidence = self.cx.account.note_clean_stop(self.cx.peers.node(node), env.now_ms);
             self.record_down(env, node, evidence);
+        }
+    }
+
+    /// Call on every node with the nodes that are finishing connections, each with its former address.
+    pub fn handle_handovers(&mut self, env: &Env<'_>, handovers: BTreeSet<(String, IpAddr)>) {
+        if self.lingering.update(handovers) {
+            self.request_transition("A handover of connections has ended");
+            self.progress(env);
         }
     }
 

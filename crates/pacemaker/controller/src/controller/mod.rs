@@ -28,7 +28,7 @@ use crate::status::absent::Discarded;
 use crate::status::node_states;
 use crate::throttle::{self, IsInstant, Throttle};
 use crate::timers::Timer;
-use crate::transition::{Transitions, Wait};
+use crate::transition::{Lingering, Transitions, Wait};
 
 /// The controller's state in upstream's terms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,6 +72,7 @@ pub struct Controller {
     exchange: Exchange,
     discarded: Discarded,
     transitions: Transitions,
+    lingering: Lingering,
     wait: Wait,
     fencings: Fencings,
     quorum_loss: QuorumLoss,
@@ -99,6 +100,7 @@ impl Controller {
             exchange: Exchange::default(),
             discarded: Discarded::default(),
             transitions: Transitions::default(),
+            lingering: Lingering::default(),
             wait: Wait::default(),
             fencings: Fencings::default(),
             quorum_loss: QuorumLoss::default(),

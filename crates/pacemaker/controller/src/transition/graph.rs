@@ -399,6 +399,13 @@ impl Graph {
         }
     }
 
+    /// Holds back those of the ready actions, of any kind. Returns whether there was one.
+    pub fn hold_ready(&mut self, is_held: impl Fn(&Action) -> bool) -> bool {
+        let count = self.ready.len();
+        self.ready.retain(|(_, id)| !self.actions.get(id).is_some_and(&is_held));
+        self.ready.len() < count
+    }
+
     /// Marks the ready actions as fired and returns their ids, in order.
     pub fn fire(&mut self, now_ms: u64) -> Vec<i32> {
         let mut fired = Vec::new();

@@ -7,6 +7,7 @@ pub mod event;
 mod graph;
 pub mod invariants;
 mod job_limits;
+mod lingering;
 mod overtaking;
 pub mod results;
 mod ties;
@@ -19,6 +20,7 @@ use attribute_waits::Waits;
 use base::Task;
 pub(crate) use blocker::{Blocker, Wait};
 pub(crate) use graph::{Action, Graph, Kind, Purpose};
+pub(crate) use lingering::Lingering;
 use overtaking::Overtaking;
 use unprobed::Unprobed;
 

@@ -122,6 +122,8 @@ pub enum Input {
     AddressesGone(Option<BTreeSet<IpAddr>>),
     /// The process that a built-in agent has left running for this resource has exited.
     WatcherGone(String),
+    /// The nodes that are finishing the connections of a virtual IP, each with that address.
+    Handovers(BTreeSet<(String, IpAddr)>),
     /// This host's network manager will remove a virtual IP because of this configuration file; `None` if it no longer will.
     NetworkForgets(Option<String>),
     /// The value of [`base::INTERFACES_DOWN_ATTRIBUTE`]; `None` once all are up.

@@ -182,6 +182,7 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
                 if gone.is_empty() { "unknown".into() } else { gone.join(" ") }
             )
         }
+        Input::Handovers(handovers) => format!("the handovers under way are {handovers:?}"),
         Input::WatcherGone(resource) => format!("the process of {resource} has exited"),
         Input::NetworkForgets(Some(file)) => format!("systemd-networkd will remove addresses: {file}"),
         Input::Load(load) => format!("the load average is {}.{:02}", load / 100, load % 100),

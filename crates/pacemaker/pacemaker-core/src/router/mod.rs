@@ -106,6 +106,9 @@ impl Pacemaker {
             Input::NoDecision { id, reason } => {
                 self.shared.controller.handle_scheduler_failure(&env!(self.shared), id, &reason)
             }
+            Input::Handovers(handovers) => {
+                self.shared.controller.handle_handovers(&env!(self.shared), handovers)
+            }
             Input::Load(load) => self.scheduling.job_limit.handle_load(&self.shared, &mut effects, load),
             Input::TwoNode(is_on) => {
                 self.set_time(now);

@@ -6,6 +6,7 @@
 
 pub mod attributes;
 pub mod cib;
+pub mod connections;
 pub mod controller;
 pub mod events;
 pub mod fencer;

@@ -19,8 +19,8 @@ pub fn now_ms() -> i64 {
 
 enum News {
     Event(Box<Entry>),
-    /// A message about the table of incidents.
-    Incidents(String),
+    /// A message for the daemons of all nodes.
+    Message(String),
 }
 
 /// Lets other threads have events announced.
@@ -41,7 +41,11 @@ impl Announcer {
     }
 
     pub fn send_incidents(&self, text: String) {
-        self.send(News::Incidents(event_sync::incidents(text)));
+        self.send_to_all(event_sync::incidents(text));
+    }
+
+    pub fn send_to_all(&self, message: String) {
+        self.send(News::Message(message));
     }
 
     fn send(&self, news: News) {
@@ -75,7 +79,7 @@ impl Daemon {
         while let Ok(news) = self.announcements.entries.try_recv() {
             match news {
                 News::Event(entry) => self.announce(*entry),
-                News::Incidents(message) => self.send_if_room(message),
+                News::Message(message) => self.send_if_room(message),
             }
         }
     }
@@ -85,7 +89,7 @@ impl Daemon {
         self.note(entry);
     }
 
-    fn send_if_room(&mut self, message: String) {
+    pub(crate) fn send_if_room(&mut self, message: String) {
         // A full queue would count as the loss of Corosync, which the event log must never cause.
         if self.bus.iter().any(|member| member.group == Group::Manager && member.has_room()) {
             self.send(Group::Manager, None, message);

@@ -2,11 +2,12 @@
 
 use base::{OcfExit, Task};
 use cib_model::text::{Str, Table, meta_name, ms_to_s};
+use cib_model::vip::{HANDOVER_PARAMETER, NEXT_NODE_PARAMETER};
 
-use super::{Action, Power, Work};
+use super::{Action, Power, Work, departure};
 use crate::config::{CloneSettings, Resource};
 use crate::observed::FenceReason;
-use crate::plan::{Access, unfencing};
+use crate::plan::{Access, Phase, unfencing};
 use crate::{ClusterState, NodeIdx, ResourceIdx, Schedule};
 
 /// The node that the graph names for an action.
@@ -176,6 +177,13 @@ fn from_work(schedule: &Schedule, action: &Action, all: &mut Attributes) {
             if let Some(call_id) = call_id {
                 all.meta("call-id", call_id.to_string());
             }
+        }
+        Work::Role(Phase::Stop)
+            if let Some((resource, node)) = action.resource.zip(action.node)
+                && let Some(departure) = departure::of(schedule, resource, node) =>
+        {
+            all.0.push((Str::lit(NEXT_NODE_PARAMETER), departure.next_node.into()));
+            all.0.extend(departure.handover.map(|time| (Str::lit(HANDOVER_PARAMETER), time.into())));
         }
         Work::Fence(power) if let Some(node) = action.node => from_fencing(schedule, *power, node, all),
         _ => {}

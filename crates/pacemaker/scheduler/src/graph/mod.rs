@@ -6,6 +6,7 @@
 mod action;
 mod attributes;
 mod build;
+mod departure;
 pub(crate) mod dot;
 mod edges;
 pub(crate) mod names;

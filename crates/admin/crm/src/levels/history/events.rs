@@ -63,6 +63,7 @@ fn node_of(event: &Event) -> Option<&str> {
         | Event::Found { node, .. }
         | Event::Attribute { node, .. }
         | Event::Check { node, .. }
+        | Event::Connections { node, .. }
         | Event::FencingRequested { node, .. }
         | Event::AgentOutput { node, .. }
         | Event::Fenced { node, .. }

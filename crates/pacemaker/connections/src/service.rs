@@ -1,0 +1,272 @@
+//! The part that runs in the daemon's event loop. It takes time only for an address with a handover, whose former holder
+//! serves the clients meanwhile.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::IpAddr;
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use base::NodeId;
+use sys::linger;
+use sys::nft::Diversion;
+use sys::rtnl::Link;
+
+use crate::containers::Containers;
+use crate::departures::{Fate, Handover};
+use crate::handovers::{self, Handovers};
+use crate::keeper::{Input, Keeper};
+use crate::network::Network;
+use crate::survey::{Scope, Survey};
+use crate::{Message, Node, Output};
+
+/// The inputs that may wait for the thread. It is stuck if there are more, and they are dropped.
+const MAX_WAITING: usize = 4_096;
+/// How long an exit waits for the last resets.
+const EXIT_WAIT: Duration = Duration::from_secs(2);
+/// What a handover installs in the kernel lasts this much longer than the handover, so that the last resets can be sent.
+const KERNEL_MARGIN: Duration = Duration::from_secs(3);
+
+/// Where an address goes after its stop.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Destination {
+    /// It starts here again.
+    Here,
+    /// It moves by plan to this node, and its connections have this time to finish.
+    Handover { node: String, time: Duration },
+    /// It moves without a handover, or stays stopped.
+    Away,
+}
+
+pub struct Connections {
+    node: NodeId,
+    keeper: SyncSender<Input>,
+    translated: Arc<Mutex<BTreeSet<IpAddr>>>,
+    configured: BTreeSet<IpAddr>,
+    members: Vec<NodeId>,
+    /// The members that take part. An earlier release does not.
+    partners: BTreeMap<NodeId, String>,
+    handovers: Handovers,
+    saved: Option<Handovers>,
+    /// The addresses whose stop is running.
+    stopping: BTreeMap<IpAddr, Fate>,
+    /// The addresses that may still have connections from an earlier time on this node.
+    has_stopped: BTreeSet<IpAddr>,
+    /// For each address, the former holder to which this node forwards.
+    forwardings: BTreeMap<IpAddr, (NodeId, Diversion)>,
+}
+
+impl Connections {
+    /// # Errors
+    /// If the thread cannot be started.
+    pub fn start(node: Node, output: impl Fn(Output) + Send + 'static) -> io::Result<Connections> {
+        let (sender, receiver) = sync_channel(MAX_WAITING);
+        let translated = Arc::default();
+        let id = node.id;
+        let keeper = Keeper::new(node, Box::new(output), sender.clone(), Arc::clone(&translated));
+        std::thread::Builder::new().name("connections".into()).spawn(move || keeper.run(&receiver))?;
+
+        Ok(Connections {
+            node: id,
+            keeper: sender,
+            translated,
+            configured: BTreeSet::new(),
+            members: Vec::new(),
+            partners: BTreeMap::new(),
+            handovers: Handovers::default(),
+            saved: None,
+            stopping: BTreeMap::new(),
+            has_stopped: BTreeSet::new(),
+            forwardings: BTreeMap::new(),
+        })
+    }
+
+    fn tell(&self, input: Input) {
+        // The daemon must not wait for a thread that is stuck.
+        let _ = self.keeper.try_send(input);
+    }
+
+    /// Call with the addresses of all virtual IPs.
+    pub fn configure(&mut self, addresses: BTreeSet<IpAddr>) {
+        if addresses != self.configured {
+            self.has_stopped.retain(|address| addresses.contains(address));
+            self.configured.clone_from(&addresses);
+            self.tell(Input::Configured(addresses));
+        }
+    }
+
+    #[must_use]
+    pub fn is_configured(&self, address: IpAddr) -> bool {
+        self.configured.contains(&address)
+    }
+
+    /// `dead` are the nodes that Corosync has just removed.
+    pub fn handle_members(&mut self, present: &[NodeId], dead: &[NodeId]) {
+        self.members = present.to_vec();
+        self.partners.retain(|id, _| present.contains(id));
+        self.tell(Input::Members { present: present.to_vec(), dead: dead.to_vec() });
+    }
+
+    /// Call with each message, including those of this node.
+    pub fn handle_message(&mut self, from: Node, message: Message) {
+        self.handovers.follow(sys::clock::monotonic_ms(), &from, &message);
+        if from.id != self.node {
+            self.partners.insert(from.id, from.name.clone());
+            self.tell(Input::Message { from, message });
+        }
+    }
+
+    /// Ends what has become obsolete. Call after each message, and at least once a second.
+    ///
+    /// # Errors
+    /// If a change of the handovers cannot be saved, so that commands do not wait for them.
+    pub fn review(&mut self) -> io::Result<()> {
+        self.handovers.retain_current(sys::clock::monotonic_ms(), &self.members);
+        if self.saved.as_ref() == Some(&self.handovers) {
+            return Ok(());
+        }
+
+        let is_obsolete = |address: &IpAddr, (former, _): &mut (NodeId, Diversion)| {
+            !self.handovers.0.iter().any(|it| it.address == *address && it.node_id == *former)
+        };
+        for (_, forwarding) in self.forwardings.extract_if(.., is_obsolete) {
+            drop_in_background(forwarding);
+        }
+        self.saved.insert(self.handovers.clone()).save()
+    }
+
+    #[must_use]
+    pub fn handovers(&self) -> &[handovers::Handover] {
+        &self.handovers.0
+    }
+
+    /// # Errors
+    /// If a handover is not possible. The connections are then reset.
+    pub fn before_stop(&mut self, address: IpAddr, destination: &Destination) -> io::Result<()> {
+        if let Some(forwarding) = self.forwardings.remove(&address) {
+            drop_in_background(forwarding);
+        }
+        self.stopping.insert(
+            address,
+            if *destination == Destination::Here { Fate::AwaitRestart } else { Fate::Reset },
+        );
+
+        if let Destination::Handover { node, time } = destination {
+            let handover = self.prepare_handover(address, node, *time)?;
+            self.stopping.insert(address, Fate::HandOver(handover));
+        }
+        Ok(())
+    }
+
+    fn prepare_handover(&self, address: IpAddr, successor: &str, time: Duration) -> io::Result<Handover> {
+        if !self.partners.values().any(|name| name == successor) {
+            return Err(io::Error::other(format!("{successor} runs a release without handovers")));
+        }
+
+        let network = Network::read()?;
+        let Some(link) = network.interface_of(address).filter(|_| network.copies(address) == 1) else {
+            return Err(io::Error::other("this node does not have it on exactly one interface"));
+        };
+        let Some(via) = network.others_on(link, address).find(|ip| !self.configured.contains(ip)) else {
+            return Err(io::Error::other(format!("{} has no address of its own", link.name)));
+        };
+
+        // Container runtimes translate only for the addresses that the host has, so a new connection would miss its server.
+        let kernel_time = time + KERNEL_MARGIN;
+        let is_translated = self.translated.lock().unwrap_or_else(PoisonError::into_inner).contains(&address);
+        let gate =
+            is_translated.then(|| Diversion::drop_new_connections(link, address, kernel_time)).transpose()?;
+
+        let result = linger::allow_sending(address, kernel_time)
+            .and_then(|()| linger::allow_receiving(address, &link.name, kernel_time));
+        if let Err(error) = result {
+            stop_lingering(address);
+            return Err(error.into());
+        }
+        Ok(Handover::new(via, time, network.addresses.iter().map(|own| own.ip).collect(), gate))
+    }
+
+    /// Returns a message that must be sent before the result of the stop.
+    pub fn after_stop(&mut self, address: IpAddr, has_succeeded: bool) -> Option<Message> {
+        let fate = self.stopping.remove(&address)?;
+        let offer = match &fate {
+            Fate::HandOver(handover) => Some(handover.offer(Instant::now(), address)),
+            _ => None,
+        };
+        if !has_succeeded {
+            if offer.is_some() {
+                stop_lingering(address);
+            }
+            return None;
+        }
+
+        if self.is_configured(address) {
+            self.has_stopped.insert(address);
+        }
+        self.tell(Input::Stopped { address, fate });
+        offer
+    }
+
+    /// `find_link` gives the interface on which the address will start.
+    ///
+    /// # Errors
+    /// If this node cannot take part in a handover. The former holder then resets the connections.
+    pub fn before_start(
+        &mut self,
+        address: IpAddr,
+        find_link: impl FnOnce() -> Option<Link>,
+    ) -> io::Result<()> {
+        let is_offered = |it: &&handovers::Handover| it.address == address && it.node_id != self.node;
+        let Some(offer) = self.handovers.0.iter().rfind(is_offered) else { return Ok(()) };
+        let link = find_link().ok_or_else(|| io::Error::other("this node has no interface for it"))?;
+
+        // After a move back, the connections that this node is still finishing stay here.
+        let mut own = Vec::new();
+        if self.has_stopped.contains(&address) {
+            let survey = Survey::take(&[address].into(), Scope::Services, &mut Containers::default())?;
+            own.extend(survey.served().iter().map(|it| (it.client, it.service.port())));
+        }
+
+        let time = offer.remaining() + KERNEL_MARGIN;
+        let diversion = Diversion::forward_old_connections(&link, address, offer.via, &own, time)?;
+        if let Some(earlier) = self.forwardings.insert(address, (offer.node_id, diversion)) {
+            drop_in_background(earlier);
+        }
+        Ok(())
+    }
+
+    pub fn after_start(&mut self, address: IpAddr, has_succeeded: bool) {
+        if !has_succeeded {
+            return;
+        }
+
+        if self.handovers.0.iter().any(|it| it.address == address && it.node_id == self.node) {
+            stop_lingering(address);
+        }
+        let forwards_to = self.forwardings.get(&address).map(|(former, _)| *former);
+        self.tell(Input::Started { address, forwards_to });
+    }
+}
+
+impl Drop for Connections {
+    fn drop(&mut self) {
+        let (finished, waiting) = sync_channel(0);
+        self.tell(Input::Finish(finished));
+        // The channel is closed either way.
+        let _ = waiting.recv_timeout(EXIT_WAIT);
+        // What remains expires by itself.
+        let _ = Handovers::default().save();
+    }
+}
+
+/// What cannot be removed expires by itself.
+fn stop_lingering(address: IpAddr) {
+    let _ = linger::stop_receiving(address);
+    let _ = linger::stop_sending(address);
+}
+
+/// Without a thread, the value is dropped here.
+fn drop_in_background(forwarding: (NodeId, Diversion)) {
+    let _ = std::thread::Builder::new().spawn(move || drop(forwarding));
+}
