@@ -74,6 +74,12 @@ fn behaviour(layout: &Layout<'_>) -> Vec<String> {
     if let Some(unit) = wanted.unit {
         notes.push(format!("The cluster runs {unit} on every node, restarts it if it fails, and stops it on a node in standby."));
     }
+    if let Some(time) = wanted.request.handover {
+        notes.push(format!(
+            "After a planned move, open connections get {time} to finish on the former holder. Both nodes serve meanwhile, \
+             which is unsafe for a database."
+        ));
+    }
 
     if wanted.request.is_fast {
         notes.push(format!(

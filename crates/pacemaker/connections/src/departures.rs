@@ -15,6 +15,8 @@ use crate::{Connection, Message};
 const SUCCESSOR_WAIT: Duration = Duration::from_millis(250);
 /// How long connections wait for an address that is to start here again.
 const RESTART_WAIT: Duration = Duration::from_secs(60);
+/// The same after a fault of its interface.
+const NETWORK_WAIT: Duration = Duration::from_secs(300);
 /// How long a handover lasts while no other node holds the address.
 const TAKEOVER_WAIT: Duration = Duration::from_secs(10);
 /// A handover without connections ends after this time. Until the clients have heard of the move, they may open new ones.
@@ -26,6 +28,8 @@ const MAX_COUNTED: usize = 1_000_000;
 #[derive(Debug)]
 pub(crate) enum Fate {
     AwaitRestart,
+    /// Its interface is down. No reset could be sent, and the connections survive if only a switch has restarted.
+    AwaitNetwork,
     Reset,
     HandOver(Handover),
 }
@@ -88,6 +92,7 @@ impl Departures {
     pub fn begin(&mut self, now: Instant, address: IpAddr, fate: Fate) {
         let (due, handover) = match fate {
             Fate::AwaitRestart => (now + RESTART_WAIT, None),
+            Fate::AwaitNetwork => (now + NETWORK_WAIT, None),
             Fate::Reset => (now + SUCCESSOR_WAIT, None),
             Fate::HandOver(handover) => (handover.until.min(now + TAKEOVER_WAIT), Some(handover)),
         };
@@ -135,6 +140,7 @@ impl Departures {
                     *due = handover.until;
                 }
                 (Message::Taken { address, .. }, _) if address == ip => *due = now,
+                (Message::Begin { held, .. }, None) if held.contains(ip) => *due = now,
                 (Message::Begin { is_first: true, .. }, _) if is_from_taker => *due = now,
                 (Message::Released(address) | Message::Offer(Offer { address, .. }), Some(handover))
                     if address == ip && is_from_taker =>
@@ -253,7 +259,7 @@ mod tests {
 
     #[test]
     fn a_handover_ends_when_nobody_forwards_its_connections() {
-        let restarted = Message::Begin { host: Vec::new(), is_first: true };
+        let restarted = Message::Begin { host: Vec::new(), held: vec![VIP], is_first: true };
         for (from, message, wait) in [
             (NodeId(3), taken(Some(TAKER)), Duration::ZERO),
             (TAKER, restarted, Duration::ZERO),

@@ -182,7 +182,7 @@ impl Keeper {
         }
 
         let fate = match fate {
-            Fate::AwaitRestart if !self.configured.contains(&address) => Fate::Reset,
+            Fate::AwaitRestart | Fate::AwaitNetwork if !self.configured.contains(&address) => Fate::Reset,
             other => other,
         };
         let is_released = matches!(fate, Fate::Reset);
@@ -243,7 +243,7 @@ impl Keeper {
         // Without the addresses, the other nodes still probe for the virtual IP itself.
         let host =
             Cfg::open().and_then(|mut corosync| corosync.node_addresses(self.node.id)).unwrap_or_default();
-        self.send(self.report.repeat(host, !self.has_reported));
+        self.send(self.report.repeat(host, Vec::from_iter(self.held.iter().copied()), !self.has_reported));
         self.has_reported = true;
     }
 

@@ -14,6 +14,8 @@ pub enum Message {
     Begin {
         /// Its addresses in the cluster's networks.
         host: Vec<IpAddr>,
+        /// The virtual IPs that it holds.
+        held: Vec<IpAddr>,
         /// Its controller has just started, so whatever the previous one has installed is gone.
         is_first: bool,
     },
@@ -59,5 +61,26 @@ impl Message {
     #[must_use]
     pub fn decode(text: &str) -> Option<Message> {
         serde_json::from_str(text).ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_notation_of_release_0_6_is_kept() {
+        for text in [
+            r#"{"begin":{"host":["192.0.2.11"],"held":["192.0.2.10"],"is_first":true}}"#,
+            r#""complete""#,
+            r#"{"opened":[{"s":"192.0.2.10:80","c":"198.51.100.7:4000"}]}"#,
+            r#"{"closed":[{"s":"[2001:db8::10]:80","c":"[2001:db8::7]:4000"}]}"#,
+            r#"{"abandoned":[]}"#,
+            r#"{"released":"192.0.2.10"}"#,
+            r#"{"offer":{"address":"192.0.2.10","via":"192.0.2.11","remaining_ms":30000,"open":null}}"#,
+            r#"{"taken":{"address":"192.0.2.10","forwards_to":1,"own":["192.0.2.12"]}}"#,
+        ] {
+            assert_eq!(Message::decode(text).unwrap().encode(), text);
+        }
     }
 }

@@ -37,8 +37,8 @@ impl Report {
     }
 
     /// Reports everything again, for a node that has joined.
-    pub fn repeat(&self, host: Vec<IpAddr>, is_first: bool) -> Vec<Message> {
-        let mut messages = vec![Message::Begin { host, is_first }];
+    pub fn repeat(&self, host: Vec<IpAddr>, held: Vec<IpAddr>, is_first: bool) -> Vec<Message> {
+        let mut messages = vec![Message::Begin { host, held, is_first }];
         messages.extend(in_parts(&Vec::from_iter(self.0.iter().copied()), Message::Opened));
         messages.push(Message::Complete);
         messages

@@ -147,10 +147,13 @@ impl Connections {
         if let Some(forwarding) = self.forwardings.remove(&address) {
             drop_in_background(forwarding);
         }
-        self.stopping.insert(
-            address,
-            if *destination == Destination::Here { Fate::AwaitRestart } else { Fate::Reset },
-        );
+
+        let fate = match destination {
+            Destination::Here => Fate::AwaitRestart,
+            _ if self.is_configured(address) && is_cut_off(address) => Fate::AwaitNetwork,
+            _ => Fate::Reset,
+        };
+        self.stopping.insert(address, fate);
 
         if let Destination::Handover { node, time } = destination {
             let handover = self.prepare_handover(address, node, *time)?;
@@ -258,6 +261,11 @@ impl Drop for Connections {
         // What remains expires by itself.
         let _ = Handovers::default().save();
     }
+}
+
+/// Whether the address has lost its interface, or that has no carrier.
+fn is_cut_off(address: IpAddr) -> bool {
+    Network::read().is_ok_and(|network| !network.interface_of(address).is_some_and(Link::is_running))
 }
 
 /// What cannot be removed expires by itself.

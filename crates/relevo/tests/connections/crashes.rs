@@ -54,3 +54,28 @@ fn idle_connections_survive_while_their_holder_answers() {
     std::thread::sleep(REPORTING_TIME);
     links.iter().for_each(Link::assert_alive);
 }
+
+#[test]
+fn connections_survive_an_outage_of_the_switch_but_not_a_takeover_meanwhile() {
+    let Some(c) = serving("connections-switch", 2, "", "") else { return };
+    let links = Server::on(&c, "nodo1").connect_both(&c, "host");
+    let await_release =
+        || c.until("nodo1 releases the address", |c| !c.ok("nodo1", "ip -o addr").contains(IPV4));
+
+    // The ban keeps the cluster from choosing the other node afterwards.
+    c.ok("nodo1", "pcs resource ban vip nodo2.example.com");
+    c.lab.cut("nodo1").unwrap();
+    await_release();
+    std::thread::sleep(LONG_OUTAGE);
+    c.lab.heal("nodo1").unwrap();
+    await_holder(&c, "nodo1");
+    links.iter().for_each(Link::assert_alive);
+
+    c.all_online();
+    c.ok("nodo1", "pcs resource clear vip && crm_resource --wait");
+    c.lab.cut("nodo1").unwrap();
+    await_release();
+    await_holder(&c, "nodo2");
+    c.lab.heal("nodo1").unwrap();
+    links.iter().for_each(Link::assert_both_are_told);
+}

@@ -159,3 +159,17 @@ fn a_unit_and_its_node_stop_afterwards_but_no_recovery_waits() {
         }
     }
 }
+
+#[test]
+fn the_failure_of_a_colocated_resource_gets_no_handover() {
+    let Some(c) = serving("handover-failure", 2, PATIENT, LONG) else { return };
+    c.ok(
+        "nodo1",
+        "pcs resource create app ocf:pacemaker:Dummy meta migration-threshold=1 target-role=Stopped",
+    );
+    c.ok("nodo1", "pcs constraint colocation add app with vip && pcs resource enable app --wait");
+    let links = Server::on(&c, "nodo1").connect_both(&c, "host");
+
+    c.ok("nodo1", "crm_resource --fail --resource app --node nodo1.example.com");
+    links.iter().for_each(Link::assert_both_are_told);
+}

@@ -27,7 +27,7 @@ impl Scene {
     }
 
     fn report(&mut self, ports: &[u16]) {
-        self.receive(&Message::Begin { host: vec![HOST], is_first: false });
+        self.receive(&Message::Begin { host: vec![HOST], held: Vec::new(), is_first: false });
         self.receive(&Message::Opened(ports.iter().copied().map(connection).collect()));
         self.receive(&Message::Complete);
     }
