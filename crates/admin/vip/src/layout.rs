@@ -57,6 +57,14 @@ pub(super) struct Placed {
     pub is_in_network: bool,
 }
 
+impl Placed {
+    /// Whether only this address gives a node a route to its network.
+    pub fn brings_its_network(&self) -> bool {
+        let host_prefix = if self.address.ip.is_ipv4() { 32 } else { 128 };
+        !self.is_in_network && self.address.prefix != Some(host_prefix)
+    }
+}
+
 pub(super) struct Layout<'a> {
     pub id: &'a str,
     pub wanted: &'a Wanted<'a>,

@@ -6,7 +6,7 @@ use cib_model::vip::{self, VirtualIp};
 use snapshot::hazards::FAST_TOKEN_MS;
 
 use super::Request;
-use super::layout::Layout;
+use super::layout::{Layout, Placed};
 use super::request::shown;
 use super::site::Site;
 
@@ -79,6 +79,12 @@ fn behaviour(layout: &Layout<'_>) -> Vec<String> {
             "After a planned move, open connections get {time} to finish on the former holder. Both nodes serve meanwhile, \
              which is unsafe for a database."
         ));
+        for Placed { address, .. } in layout.places.iter().filter(|place| place.brings_its_network()) {
+            notes.push(format!(
+                "The connections to {} are reset instead, because its network leaves with it.",
+                address.ip
+            ));
+        }
     }
 
     if wanted.request.is_fast {

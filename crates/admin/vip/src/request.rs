@@ -40,6 +40,7 @@ reports! {
         ),
         Count = Other("fall and rise are numbers from {} to {}", COUNTS.start(), COUNTS.end()),
         LongHandover = Other("--handover may be at most {} minutes, because a shutdown waits for it", MAX_HANDOVER_MS / 60_000),
+        NoWayBack { what: &'static str } = Other("--handover cannot be used with {what}, because the former holder could not answer its clients"),
         PerCheck { option: &'static str } = Other("--{option} needs a service or a check; give it after the check to which it applies"),
         Placeholder { option: &'static str } = Other("--{option} has a placeholder in place of a secret; 'relevo vip config' prints the stored value"),
         Needs { option: &'static str, other: &'static str } = Other("{option} needs {other}"),
@@ -545,6 +546,15 @@ impl Request {
                 return Err(RequestReport::Repeated { text: address.ip.to_string() });
             }
             addresses.push(address);
+        }
+
+        if self.handover.is_some() && !self.routes.is_empty() {
+            return Err(RequestReport::NoWayBack { what: "--route" });
+        }
+        let is_link_local =
+            |address: &Address| matches!(address.ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
+        if self.handover.is_some() && addresses.iter().any(is_link_local) {
+            return Err(RequestReport::NoWayBack { what: "a link-local address" });
         }
 
         let unit = self

@@ -14,9 +14,12 @@ use crate::{Connection, Message};
 /// segment, and repeat it only after a second.
 const SUCCESSOR_WAIT: Duration = Duration::from_millis(250);
 /// How long connections wait for an address that is to start here again.
-const RESTART_WAIT: Duration = Duration::from_secs(60);
-/// The same after a fault of its interface.
-const NETWORK_WAIT: Duration = Duration::from_secs(300);
+pub(crate) const RESTART_WAIT: Duration = Duration::from_secs(60);
+/// The same while its interface is down. No reset could be sent, and the connections survive if only a switch has restarted.
+pub(crate) const NETWORK_WAIT: Duration = Duration::from_secs(300);
+/// How long a preferred node waits for the address to come back from a node that has had it meanwhile. Its checks must pass
+/// for a few seconds first.
+pub(crate) const RETURN_WAIT: Duration = Duration::from_secs(10);
 /// How long a handover lasts while no other node holds the address.
 const TAKEOVER_WAIT: Duration = Duration::from_secs(10);
 /// A handover without connections ends after this time. Until the clients have heard of the move, they may open new ones.
@@ -27,9 +30,11 @@ const MAX_COUNTED: usize = 1_000_000;
 /// What is to happen to the connections of an address that has stopped.
 #[derive(Debug)]
 pub(crate) enum Fate {
-    AwaitRestart,
-    /// Its interface is down. No reset could be sent, and the connections survive if only a switch has restarted.
-    AwaitNetwork,
+    /// It may start here again. The wait ends when another node holds it, or [`RETURN_WAIT`] later if it `returns` from there.
+    Wait {
+        limit: Duration,
+        returns: bool,
+    },
     Reset,
     HandOver(Handover),
 }
@@ -74,6 +79,8 @@ impl Handover {
 pub(crate) struct Departure {
     /// When the remaining connections are reset.
     due: Instant,
+    /// See [`Fate::Wait`].
+    returns: bool,
     pub handover: Option<Handover>,
 }
 
@@ -90,13 +97,13 @@ pub(crate) struct Departures(BTreeMap<IpAddr, Departure>);
 
 impl Departures {
     pub fn begin(&mut self, now: Instant, address: IpAddr, fate: Fate) {
+        let returns = matches!(fate, Fate::Wait { returns: true, .. });
         let (due, handover) = match fate {
-            Fate::AwaitRestart => (now + RESTART_WAIT, None),
-            Fate::AwaitNetwork => (now + NETWORK_WAIT, None),
+            Fate::Wait { limit, .. } => (now + limit, None),
             Fate::Reset => (now + SUCCESSOR_WAIT, None),
             Fate::HandOver(handover) => (handover.until.min(now + TAKEOVER_WAIT), Some(handover)),
         };
-        self.0.insert(address, Departure { due, handover });
+        self.0.insert(address, Departure { due, returns, handover });
     }
 
     /// The address is here again, so its connections continue.
@@ -128,7 +135,8 @@ impl Departures {
 
     /// Call with the messages of the other nodes. `own` is the id of this one.
     pub fn handle_message(&mut self, now: Instant, own: NodeId, from: NodeId, message: &Message) {
-        for (ip, Departure { due, handover }) in &mut self.0 {
+        for (ip, Departure { due, returns, handover }) in &mut self.0 {
+            let after_takeover = if *returns { (*due).min(now + RETURN_WAIT) } else { now };
             let is_from_taker = handover.as_ref().is_some_and(|handover| handover.taker == Some(from));
             match (message, handover) {
                 (Message::Taken { address, forwards_to, own: clients }, Some(handover))
@@ -139,9 +147,11 @@ impl Departures {
                     handover.empty_since = None;
                     *due = handover.until;
                 }
-                (Message::Taken { address, .. }, _) if address == ip => *due = now,
-                (Message::Begin { held, .. }, None) if held.contains(ip) => *due = now,
-                (Message::Begin { is_first: true, .. }, _) if is_from_taker => *due = now,
+                (Message::Taken { address, .. }, _) if address == ip => *due = after_takeover,
+                (Message::Begin { held, .. }, None) if held.contains(ip) => *due = after_takeover,
+                (Message::Begin { is_first: true, held, .. }, _) if is_from_taker || held.contains(ip) => {
+                    *due = now
+                }
                 (Message::Released(address) | Message::Offer(Offer { address, .. }), Some(handover))
                     if address == ip && is_from_taker =>
                 {
@@ -153,7 +163,7 @@ impl Departures {
     }
 
     pub fn handle_loss(&mut self, now: Instant, node: NodeId) {
-        for Departure { due, handover } in self.0.values_mut() {
+        for Departure { due, handover, .. } in self.0.values_mut() {
             if let Some(handover) = handover.as_mut().filter(|handover| handover.taker == Some(node)) {
                 *due = await_other_taker(now, handover);
             }
@@ -169,7 +179,7 @@ impl Departures {
         let mut messages = Vec::new();
         let mut excluded = HashSet::new();
 
-        for (address, Departure { due, handover }) in &mut self.0 {
+        for (address, Departure { due, handover, .. }) in &mut self.0 {
             let Some(handover) = handover else { continue };
             let mut open = 0;
             for connection in served.iter().filter(|connection| connection.service.ip() == *address) {
@@ -235,7 +245,7 @@ mod tests {
     fn a_restart_resets_nothing_unless_another_node_takes_the_address() {
         let now = Instant::now();
         let mut departures = Departures::default();
-        departures.begin(now, VIP, Fate::AwaitRestart);
+        departures.begin(now, VIP, Fate::Wait { limit: RESTART_WAIT, returns: false });
         assert!(departures.take_due(now + Duration::from_secs(30)).is_empty());
 
         departures.handle_message(now, OWN, TAKER, &taken(None));
@@ -262,7 +272,8 @@ mod tests {
         let restarted = Message::Begin { host: Vec::new(), held: vec![VIP], is_first: true };
         for (from, message, wait) in [
             (NodeId(3), taken(Some(TAKER)), Duration::ZERO),
-            (TAKER, restarted, Duration::ZERO),
+            (TAKER, restarted.clone(), Duration::ZERO),
+            (NodeId(3), restarted, Duration::ZERO),
             (TAKER, Message::Released(VIP), TAKEOVER_WAIT),
         ] {
             let now = Instant::now();

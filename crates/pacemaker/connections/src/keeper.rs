@@ -182,7 +182,7 @@ impl Keeper {
         }
 
         let fate = match fate {
-            Fate::AwaitRestart | Fate::AwaitNetwork if !self.configured.contains(&address) => Fate::Reset,
+            Fate::Wait { .. } if !self.configured.contains(&address) => Fate::Reset,
             other => other,
         };
         let is_released = matches!(fate, Fate::Reset);

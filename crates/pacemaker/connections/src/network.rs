@@ -1,5 +1,6 @@
 //! Where this host has its addresses.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use sys::rtnl::{Address, Link, Rtnl};
@@ -29,6 +30,18 @@ impl Network {
     pub fn interface_of(&self, ip: IpAddr) -> Option<&Link> {
         let copies = self.addresses.iter().filter(|address| address.ip == ip);
         copies.filter_map(|address| self.link(address.index)).find(|link| !link.is_loopback())
+    }
+
+    /// Whether the clients in the network of this address can still be reached when the virtual IPs have left.
+    pub fn keeps_routes_without(&self, ip: IpAddr, virtual_ips: &BTreeSet<IpAddr>) -> bool {
+        let Some(own) = self.addresses.iter().find(|address| address.ip == ip) else { return false };
+        let has_no_network = own.prefix == if ip.is_ipv4() { 32 } else { 128 };
+
+        let mut others = self
+            .addresses
+            .iter()
+            .filter(|other| other.index == own.index && !virtual_ips.contains(&other.ip));
+        has_no_network || others.any(|other| agents::ipaddr2::contains(other.ip, other.prefix, ip))
     }
 
     /// The addresses of an interface that have the same IP version as `ip`, without that one.

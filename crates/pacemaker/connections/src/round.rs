@@ -164,7 +164,15 @@ impl Exchange {
             }
             self.listen(BURST_PAUSE)?;
         }
-        self.listen(ANSWER_WAIT)
+
+        // A busy host may need longer to read all answers.
+        loop {
+            let unanswered = self.waiting.len();
+            self.listen(ANSWER_WAIT)?;
+            if unanswered - self.waiting.len() < BURST {
+                return Ok(());
+            }
+        }
     }
 
     fn send(&self, connection: Connection, packet: Option<Vec<u8>>) {

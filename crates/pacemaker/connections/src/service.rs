@@ -14,10 +14,11 @@ use sys::nft::Diversion;
 use sys::rtnl::Link;
 
 use crate::containers::Containers;
-use crate::departures::{Fate, Handover};
+use crate::departures::{Fate, Handover, NETWORK_WAIT, RESTART_WAIT, RETURN_WAIT};
 use crate::handovers::{self, Handovers};
 use crate::keeper::{Input, Keeper};
 use crate::network::Network;
+use crate::orphans::SILENCE;
 use crate::survey::{Scope, Survey};
 use crate::{Message, Node, Output};
 
@@ -35,7 +36,11 @@ pub enum Destination {
     Here,
     /// It moves by plan to this node, and its connections have this time to finish.
     Handover { node: String, time: Duration },
-    /// It moves without a handover, or stays stopped.
+    /// A fault has stopped it, and no other node has it yet.
+    Undecided,
+    /// This node was cut off or has stalled, and is preferred, so the address comes back even from another node.
+    Returning,
+    /// It moves without a handover, or is stopped on purpose.
     Away,
 }
 
@@ -53,7 +58,8 @@ pub struct Connections {
     stopping: BTreeMap<IpAddr, Fate>,
     /// The addresses that may still have connections from an earlier time on this node.
     has_stopped: BTreeSet<IpAddr>,
-    /// For each address, the former holder to which this node forwards.
+    /// For each address, the former holder to which this node forwards. That lasts as long as the handover, even after a stop
+    /// of the address, because this node would otherwise reset the connections.
     forwardings: BTreeMap<IpAddr, (NodeId, Diversion)>,
 }
 
@@ -144,14 +150,13 @@ impl Connections {
     /// # Errors
     /// If a handover is not possible. The connections are then reset.
     pub fn before_stop(&mut self, address: IpAddr, destination: &Destination) -> io::Result<()> {
-        if let Some(forwarding) = self.forwardings.remove(&address) {
-            drop_in_background(forwarding);
-        }
-
+        let wait = |limit| Fate::Wait { limit, returns: *destination == Destination::Returning };
         let fate = match destination {
-            Destination::Here => Fate::AwaitRestart,
-            _ if self.is_configured(address) && is_cut_off(address) => Fate::AwaitNetwork,
-            _ => Fate::Reset,
+            Destination::Here => wait(RESTART_WAIT),
+            _ if self.is_configured(address) && is_cut_off(address) => wait(NETWORK_WAIT),
+            Destination::Undecided => wait(SILENCE),
+            Destination::Returning => wait(RETURN_WAIT),
+            Destination::Handover { .. } | Destination::Away => Fate::Reset,
         };
         self.stopping.insert(address, fate);
 
@@ -171,6 +176,9 @@ impl Connections {
         let Some(link) = network.interface_of(address).filter(|_| network.copies(address) == 1) else {
             return Err(io::Error::other("this node does not have it on exactly one interface"));
         };
+        if !network.keeps_routes_without(address, &self.configured) {
+            return Err(io::Error::other("this node has no address of its own in that network"));
+        }
         let Some(via) = network.others_on(link, address).find(|ip| !self.configured.contains(ip)) else {
             return Err(io::Error::other(format!("{} has no address of its own", link.name)));
         };
@@ -222,6 +230,9 @@ impl Connections {
     ) -> io::Result<()> {
         let is_offered = |it: &&handovers::Handover| it.address == address && it.node_id != self.node;
         let Some(offer) = self.handovers.0.iter().rfind(is_offered) else { return Ok(()) };
+        if self.forwardings.get(&address).is_some_and(|(former, _)| *former == offer.node_id) {
+            return Ok(());
+        }
         let link = find_link().ok_or_else(|| io::Error::other("this node has no interface for it"))?;
 
         // After a move back, the connections that this node is still finishing stay here.

@@ -5,8 +5,10 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use base::Task;
+use cib_model::nodes;
+use cib_model::status::{self, Activity};
 use cib_model::vip::{
-    self, HANDOVER_PARAMETER, Level, MAX_HANDOVER_MS, NEXT_NODE_PARAMETER, RESTART_ATTRIBUTE,
+    self, HANDOVER_PARAMETER, Level, MAX_HANDOVER_MS, NEXT_NODE_PARAMETER, Part, RESTART_ATTRIBUTE, VirtualIp,
 };
 use connections::{Connections, Destination, Message, Node, Output};
 use event_log::Entry;
@@ -54,10 +56,18 @@ fn parameter<'a>(operation: &'a Operation, wanted: &str) -> Option<&'a str> {
 /// Whether a check of this address has failed on the node, or has found a fault of its network.
 fn fails_check(cib: &Document, node: &str, address: &str) -> bool {
     let results = vip::find(cib, address).map(|vip| vip.results(node)).unwrap_or_default();
-    let state = cib_model::status::node_named(cib, node);
+    let state = status::node_named(cib, node);
     results.iter().any(|result| {
         let impairment = state.and_then(|state| state.attribute(&vip::impairment_attribute(result.check)));
         result.level == Some(Level::Failed) || impairment.is_some()
+    })
+}
+
+/// Whether a check of the service, as opposed to one of the network, has failed on the node.
+fn fails_service_check(vip: &VirtualIp<'_>, node: &str) -> bool {
+    vip.checks.iter().zip(vip.results(node)).any(|(check, result)| {
+        let has = |name| check.resource.parameter(name).is_some();
+        result.level == Some(Level::Failed) && ["unit", "check", "command"].into_iter().any(has)
     })
 }
 
@@ -109,7 +119,8 @@ impl Daemon {
         let result = match operation.task {
             // The configuration may no longer have the address of a stop.
             Task::Stop => {
-                let destination = self.destination(operation);
+                let is_configured = self.virtual_ips.connections.is_configured(address);
+                let destination = if is_configured { self.destination(operation) } else { Destination::Away };
                 self.virtual_ips.connections.before_stop(address, &destination)
             }
             Task::Start if self.virtual_ips.connections.is_configured(address) => {
@@ -136,7 +147,11 @@ impl Daemon {
         let Some(node) = parameter(stop, NEXT_NODE_PARAMETER) else {
             let until_s = self.pacemaker.own_attribute(RESTART_ATTRIBUTE).and_then(|text| text.parse().ok());
             let is_restart = until_s.is_some_and(|until_s: i64| sys::clock::now_s() < until_s);
-            return if is_restart { Destination::Here } else { Destination::Away };
+            return if is_restart {
+                Destination::Here
+            } else {
+                self.destination_without_successor(&stop.resource)
+            };
         };
         if node == own {
             return Destination::Here;
@@ -151,6 +166,30 @@ impl Daemon {
             },
             _ => Destination::Away,
         }
+    }
+
+    fn destination_without_successor(&self, address: &str) -> Destination {
+        let (cib, own) = (self.pacemaker.copy(), self.identity.name.as_str());
+        let Some(vip) = vip::find(cib, address) else { return Destination::Away };
+
+        let is_disabled = vip
+            .parts(Part::Address)
+            .any(|one| one.is_disabled() && [address, vip.leader.id()].contains(&one.id()));
+        let is_in_standby = nodes::all(cib).any(|node| node.name() == Some(own) && node.flag("standby"));
+        if is_disabled || is_in_standby || self.pacemaker.controller().is_shutting_down() {
+            return Destination::Away;
+        }
+
+        let has_delay = vip.checks.iter().any(|check| check.resource.parameter("stable_ms").is_some());
+        if vip.preferred_node() == Some(own) && !has_delay && !fails_service_check(&vip, own) {
+            return Destination::Returning;
+        }
+
+        let is_holder = |node: status::NodeState<'_>| {
+            let activity = node.history(address).and_then(status::ResourceHistory::activity);
+            node.name() != Some(own) && node.is_online() && activity == Some(Activity::Started)
+        };
+        if status::nodes(cib).any(is_holder) { Destination::Away } else { Destination::Undecided }
     }
 
     /// Call before the core gets the result, so that the other nodes hear of a handover first.

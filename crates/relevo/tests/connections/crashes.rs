@@ -79,3 +79,17 @@ fn connections_survive_an_outage_of_the_switch_but_not_a_takeover_meanwhile() {
     c.lab.heal("nodo1").unwrap();
     links.iter().for_each(Link::assert_both_are_told);
 }
+
+#[test]
+fn idle_connections_survive_a_false_failover_from_the_preferred_node() {
+    let Some(c) = serving("connections-prefer", 2, "", "--prefer nodo1 --fast") else { return };
+    let links = Server::on(&c, "nodo1").connect_both(&c, "host");
+    std::thread::sleep(REPORTING_TIME);
+
+    c.lab.cut("nodo1").unwrap();
+    await_holder(&c, "nodo2");
+    c.lab.heal("nodo1").unwrap();
+    c.until("the address has returned", |c| !c.ok("nodo2", "ip -o addr").contains(IPV4));
+    await_holder(&c, "nodo1");
+    links.iter().for_each(Link::assert_alive);
+}

@@ -19,6 +19,20 @@ fn finish(command: Child) -> String {
     text
 }
 
+fn serving_with_nginx(name: &str) -> Option<Cluster> {
+    if !crate::common::has_nginx() {
+        return None;
+    }
+
+    let c = serving(name, 2, PATIENT, "")?;
+    c.everywhere(
+        "mount -t tmpfs conf /etc/nginx && echo 'pid /run/nginx.pid; events {}' >/etc/nginx/nginx.conf",
+    );
+    c.ok("nodo1", &format!("relevo vip add {IPV4} {IPV6} {LONG} --service nginx --yes"));
+    c.until("both nodes are healthy", |c| c.run("nodo1", "relevo vip").1.matches(": healthy").count() == 2);
+    Some(c)
+}
+
 /// Moves the addresses without waiting for the connections.
 fn move_to(c: &Cluster, node: &str) {
     c.ok(node, &format!("pcs resource move vip {node}.example.com"));
@@ -122,14 +136,7 @@ fn a_failed_check_gets_no_handover() {
 
 #[test]
 fn a_unit_and_its_node_stop_afterwards_but_no_recovery_waits() {
-    if !crate::common::has_nginx() {
-        return;
-    }
-    let Some(c) = serving("handover-unit", 2, PATIENT, "") else { return };
-    c.everywhere(
-        "mount -t tmpfs conf /etc/nginx && echo 'pid /run/nginx.pid; events {}' >/etc/nginx/nginx.conf",
-    );
-    c.ok("nodo1", &format!("relevo vip add {IPV4} {IPV6} {LONG} --service nginx --yes"));
+    let Some(c) = serving_with_nginx("handover-unit") else { return };
     c.ok("nodo1", "pcs resource create other ocf:pacemaker:Dummy op monitor interval=1s");
     c.ok("nodo1", "crm_resource --wait");
 
@@ -172,4 +179,49 @@ fn the_failure_of_a_colocated_resource_gets_no_handover() {
 
     c.ok("nodo1", "crm_resource --fail --resource app --node nodo1.example.com");
     links.iter().for_each(Link::assert_both_are_told);
+}
+
+#[test]
+fn the_recovery_of_the_unit_on_the_new_holder_does_not_wait() {
+    let Some(c) = serving_with_nginx("handover-recovery") else { return };
+    let _links = Server::on(&c, "nodo1").connect_both(&c, "host");
+    c.ok("nodo2", "pcs node standby nodo1.example.com");
+    await_holder(&c, "nodo2");
+
+    c.ok("nodo2", "pkill -9 nginx");
+    c.until("nginx has ended", |c| c.run("nodo2", "relevo events").1.contains("nginx failed"));
+    c.until("nginx runs again", |c| c.run("nodo2", "systemctl is-active nginx").0 == 0);
+}
+
+#[test]
+fn a_busy_connection_survives_a_move_there_and_back() {
+    let Some(c) = serving("handover-busy", 2, PATIENT, LONG) else { return };
+    let links = Server::on(&c, "nodo1").connect_both(&c, "host");
+
+    let mut moves =
+        begin(&c, "nodo1", "for n in 2 1 2 1; do pcs resource move vip nodo$n.example.com || exit; done");
+    while moves.try_wait().unwrap().is_none() {
+        links.iter().for_each(Link::assert_alive);
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    finish(moves);
+    links.iter().for_each(Link::assert_alive);
+}
+
+#[test]
+fn an_address_whose_routes_leave_with_it_gets_no_handover() {
+    const OWN_NETWORK: &str = "198.51.100.2";
+    let Some(c) = serving("handover-routes", 2, PATIENT, "") else { return };
+    c.refused(
+        &format!("relevo vip add {IPV4} {LONG} --route '203.0.113.0/24 via 172.31.0.1' --yes"),
+        "--route",
+    );
+
+    let plan = c.ok("nodo1", &format!("relevo vip add {IPV4} {IPV6} {OWN_NETWORK}/29@eth0 {LONG} --yes"));
+    assert!(plan.contains("are reset instead"), "{plan}");
+    c.ok("host", "ip addr add 198.51.100.1/29 dev eth0");
+    let link = Server::on(&c, "nodo1").connect(&c, "host", OWN_NETWORK, PORT);
+
+    move_to(&c, "nodo2");
+    link.assert_both_are_told();
 }

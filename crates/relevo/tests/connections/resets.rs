@@ -92,3 +92,23 @@ fn routed_connections_and_those_of_a_plain_address_are_left_alone() {
     await_holder(&c, "nodo1");
     kept.iter().for_each(Link::assert_alive);
 }
+
+#[test]
+fn connections_wait_briefly_for_a_required_check_that_only_their_node_passes() {
+    let Some(c) = serving("connections-require", 2, PATIENT, "") else { return };
+    c.ok("nodo1", "touch /run/primary");
+    c.ok(
+        "nodo1",
+        &format!(
+            "relevo vip add {IPV4} {IPV6} --require 'test -e /run/primary' --interval 100ms --rise 1 --yes"
+        ),
+    );
+    let links = Server::on(&c, "nodo1").connect_both(&c, "host");
+
+    c.ok("nodo1", &format!("rm /run/primary; while ip -o addr | grep -q {IPV4}; do sleep 0.1; done; sleep 1; touch /run/primary"));
+    await_holder(&c, "nodo1");
+    links.iter().for_each(Link::assert_alive);
+
+    c.ok("nodo1", "rm /run/primary");
+    links.iter().for_each(Link::assert_both_are_told);
+}

@@ -17,7 +17,7 @@ use crate::{Connection, Message, Node};
 
 /// How long a node that has left must be silent: upstream's `token` plus `consensus`. An idle connection survives a shorter
 /// outage, even if the address has been elsewhere meanwhile.
-const SILENCE: Duration = Duration::from_millis(6_600);
+pub(crate) const SILENCE: Duration = Duration::from_millis(6_600);
 const PROBE_INTERVAL: Duration = Duration::from_millis(700);
 /// The pauses between the rounds, in ms. Clients limit their rate of answers, and the network may take a while to send
 /// them to the new holder.

@@ -399,6 +399,20 @@ impl Graph {
         }
     }
 
+    /// Whether a start, promotion or migration waits for this action, directly or not.
+    pub fn leads_to_activation(&self, id: i32) -> bool {
+        let mut visited = BTreeSet::new();
+        let mut unvisited = vec![id];
+        while let Some(id) = unvisited.pop() {
+            if self.actions.get(&id).and_then(Action::activates_on).is_some() {
+                return true;
+            }
+            let followers = self.followers.get(&id).into_iter().flatten();
+            unvisited.extend(followers.filter(|follower| visited.insert(**follower)));
+        }
+        false
+    }
+
     /// Holds back those of the ready actions, of any kind. Returns whether there was one.
     pub fn hold_ready(&mut self, is_held: impl Fn(&Action) -> bool) -> bool {
         let count = self.ready.len();

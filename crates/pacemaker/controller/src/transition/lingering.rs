@@ -33,22 +33,21 @@ impl Lingering {
             return;
         }
 
-        // The recovery of a unit does not wait.
-        let starts = graph.actions().filter(|action| action.operation == Task::Start);
-        let restarting: BTreeSet<(String, String)> =
-            starts.filter_map(|action| Some((action.node.clone(), action.resource()?.into()))).collect();
         let units = self.units(cib);
-
-        let is_held = |action: &Action| match (action.kind, &action.operation, action.resource()) {
+        let is_affected = |action: &Action| match (action.kind, &action.operation, action.resource()) {
             (Kind::Controller, Task::Shutdown, _) => {
                 self.handovers.iter().any(|(node, _)| *node == action.node)
             }
             (Kind::Resource, Task::Stop, Some(id)) => {
                 units.contains(&(action.node.as_str(), instance_of(id)))
-                    && !restarting.contains(&(action.node.clone(), id.into()))
             }
             _ => false,
         };
+
+        // Any recovery of the unit waits for all of its stops, and matters more than the old connections.
+        let affected = graph.actions().filter(|action| is_affected(action)).map(|action| action.id);
+        let held: BTreeSet<i32> = affected.filter(|id| !graph.leads_to_activation(*id)).collect();
+        let is_held = |action: &Action| held.contains(&action.id);
         let has_held = graph.hold_ready(is_held);
         self.has_held |= has_held;
     }
