@@ -22,6 +22,8 @@ pub(crate) const NETWORK_WAIT: Duration = Duration::from_secs(300);
 pub(crate) const RETURN_WAIT: Duration = Duration::from_secs(10);
 /// How long a handover lasts while no other node holds the address.
 const TAKEOVER_WAIT: Duration = Duration::from_secs(10);
+/// The same after the new holder has given the address up again. The cluster chooses the next one at once.
+const NEXT_TAKEOVER_WAIT: Duration = Duration::from_secs(2);
 /// A handover without connections ends after this time. Until the clients have heard of the move, they may open new ones.
 const QUIET_TIME: Duration = Duration::from_millis(200);
 /// The connections that a handover remembers in order to count them.
@@ -155,7 +157,7 @@ impl Departures {
                 (Message::Released(address) | Message::Offer(Offer { address, .. }), Some(handover))
                     if address == ip && is_from_taker =>
                 {
-                    *due = await_other_taker(now, handover);
+                    *due = await_other_taker(now + NEXT_TAKEOVER_WAIT, handover);
                 }
                 _ => {}
             }
@@ -165,7 +167,7 @@ impl Departures {
     pub fn handle_loss(&mut self, now: Instant, node: NodeId) {
         for Departure { due, handover, .. } in self.0.values_mut() {
             if let Some(handover) = handover.as_mut().filter(|handover| handover.taker == Some(node)) {
-                *due = await_other_taker(now, handover);
+                *due = await_other_taker(now + TAKEOVER_WAIT, handover);
             }
         }
     }
@@ -211,9 +213,9 @@ impl Departures {
 }
 
 /// The address may come back here, or go to a third node that continues the handover. Returns how long to wait for that.
-fn await_other_taker(now: Instant, handover: &mut Handover) -> Instant {
+fn await_other_taker(limit: Instant, handover: &mut Handover) -> Instant {
     handover.taker = None;
-    handover.until.min(now + TAKEOVER_WAIT)
+    handover.until.min(limit)
 }
 
 #[cfg(test)]
@@ -274,7 +276,7 @@ mod tests {
             (NodeId(3), taken(Some(TAKER)), Duration::ZERO),
             (TAKER, restarted.clone(), Duration::ZERO),
             (NodeId(3), restarted, Duration::ZERO),
-            (TAKER, Message::Released(VIP), TAKEOVER_WAIT),
+            (TAKER, Message::Released(VIP), NEXT_TAKEOVER_WAIT),
         ] {
             let now = Instant::now();
             let mut departures = handover(now);
