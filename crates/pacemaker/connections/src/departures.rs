@@ -87,6 +87,10 @@ pub(crate) struct Departure {
 }
 
 impl Departure {
+    pub fn lacks_taker(&self) -> bool {
+        self.handover.as_ref().is_some_and(|handover| handover.taker.is_none())
+    }
+
     /// How many connections have finished and how many were reset, if these were the last ones.
     pub fn totals(&self, last: &HashSet<Connection>) -> (usize, usize) {
         let Some(handover) = &self.handover else { return (0, last.len()) };

@@ -56,6 +56,7 @@ pub(crate) enum Input {
         present: Vec<NodeId>,
         dead: Vec<NodeId>,
     },
+    Fenced(String),
     RoundEnded {
         began: Instant,
         tasks: Vec<Task>,
@@ -170,6 +171,7 @@ impl Keeper {
                 self.orphans.handle_message(now, &from, &message);
             }
             Input::Members { present, dead } => self.handle_members(present, &dead),
+            Input::Fenced(node) => self.orphans.handle_fencing(&node),
             Input::RoundEnded { began, tasks, outcome } => self.end_round(began, &tasks, outcome),
             Input::Finish(_) => {}
         }
@@ -332,6 +334,11 @@ impl Keeper {
         for address in gone {
             let last = destroyed.iter().copied().filter(|it| it.service.ip() == address).collect();
             let (finished, reset) = due[&address].totals(&last);
+            if reset > 0 && due[&address].lacks_taker() {
+                self.warn(format!(
+                    "The handover of {address} has ended, because no node forwards its connections"
+                ));
+            }
             if finished + reset > 0 {
                 self.log(address, finished, reset, None);
             }

@@ -20,7 +20,7 @@ use crate::keeper::{Input, Keeper};
 use crate::network::Network;
 use crate::orphans::SILENCE;
 use crate::survey::{Scope, Survey};
-use crate::{Message, Node, Output};
+use crate::{Message, Node, Output, support};
 
 /// The inputs that may wait for the thread. It is stuck if there are more, and they are dropped.
 const MAX_WAITING: usize = 4_096;
@@ -36,7 +36,7 @@ pub enum Destination {
     Here,
     /// It moves by plan to this node, and its connections have this time to finish.
     Handover { node: String, time: Duration },
-    /// A fault has stopped it, and no other node has it yet.
+    /// A fault has stopped it, and the cluster has chosen no other node.
     Undecided,
     /// This node was cut off or has stalled, and is preferred, so the address comes back even from another node.
     Returning,
@@ -52,6 +52,9 @@ pub struct Connections {
     members: Vec<NodeId>,
     /// The members that take part. An earlier release does not.
     partners: BTreeMap<NodeId, String>,
+    /// The other node that holds each address, as far as it has said so.
+    holders: BTreeMap<IpAddr, NodeId>,
+    has_loaded_modules: bool,
     handovers: Handovers,
     saved: Option<Handovers>,
     /// The addresses whose stop is running.
@@ -80,6 +83,8 @@ impl Connections {
             configured: BTreeSet::new(),
             members: Vec::new(),
             partners: BTreeMap::new(),
+            holders: BTreeMap::new(),
+            has_loaded_modules: false,
             handovers: Handovers::default(),
             saved: None,
             stopping: BTreeMap::new(),
@@ -102,6 +107,19 @@ impl Connections {
         }
     }
 
+    /// The kernel loads its modules at their first use, which must not happen while an address moves.
+    pub fn expect_handovers(&mut self) {
+        if !std::mem::replace(&mut self.has_loaded_modules, true) {
+            // A handover that lacks a feature logs that itself.
+            let _ = std::thread::Builder::new().spawn(support::missing);
+        }
+    }
+
+    /// Call when a node has been switched off or rebooted.
+    pub fn handle_fencing(&self, node: &str) {
+        self.tell(Input::Fenced(node.into()));
+    }
+
     #[must_use]
     pub fn is_configured(&self, address: IpAddr) -> bool {
         self.configured.contains(&address)
@@ -110,6 +128,7 @@ impl Connections {
     /// `dead` are the nodes that Corosync has just removed.
     pub fn handle_members(&mut self, present: &[NodeId], dead: &[NodeId]) {
         self.members = present.to_vec();
+        self.holders.retain(|_, id| present.contains(id));
         self.partners.retain(|id, _| present.contains(id));
         self.tell(Input::Members { present: present.to_vec(), dead: dead.to_vec() });
     }
@@ -118,8 +137,18 @@ impl Connections {
     pub fn handle_message(&mut self, from: Node, message: Message) {
         self.handovers.follow(sys::clock::monotonic_ms(), &from, &message);
         if from.id != self.node {
+            self.follow_holders(from.id, &message);
             self.partners.insert(from.id, from.name.clone());
             self.tell(Input::Message { from, message });
+        }
+    }
+
+    fn follow_holders(&mut self, from: NodeId, message: &Message) {
+        match message {
+            Message::Begin { held, .. } => self.holders.extend(held.iter().map(|address| (*address, from))),
+            Message::Taken { address, .. } => drop(self.holders.insert(*address, from)),
+            Message::Released(address) => self.holders.retain(|ip, holder| ip != address || *holder != from),
+            _ => {}
         }
     }
 
@@ -154,6 +183,7 @@ impl Connections {
         let fate = match destination {
             Destination::Here => wait(RESTART_WAIT),
             _ if self.is_configured(address) && is_cut_off(address) => wait(NETWORK_WAIT),
+            Destination::Undecided if self.holders.contains_key(&address) => Fate::Reset,
             Destination::Undecided => wait(SILENCE),
             Destination::Returning => wait(RETURN_WAIT),
             Destination::Handover { .. } | Destination::Away => Fate::Reset,
@@ -258,6 +288,7 @@ impl Connections {
         if self.handovers.0.iter().any(|it| it.address == address && it.node_id == self.node) {
             stop_lingering(address);
         }
+        self.holders.remove(&address);
         let forwards_to = self.forwardings.get(&address).map(|(former, _)| *former);
         self.tell(Input::Started { address, forwards_to });
     }

@@ -5,11 +5,10 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use base::Task;
-use cib_model::nodes;
-use cib_model::status::{self, Activity};
 use cib_model::vip::{
     self, HANDOVER_PARAMETER, Level, MAX_HANDOVER_MS, NEXT_NODE_PARAMETER, Part, RESTART_ATTRIBUTE, VirtualIp,
 };
+use cib_model::{nodes, status};
 use connections::{Connections, Destination, Message, Node, Output};
 use event_log::Entry;
 use executor::{Finish, FinishStatus, Operation};
@@ -94,9 +93,11 @@ impl Daemon {
         let cib = self.pacemaker.copy();
         if self.virtual_ips.epochs.replace(cib.epochs()) != Some(cib.epochs()) {
             let all = vip::all(cib);
-            self.virtual_ips
-                .connections
-                .configure(all.iter().flat_map(|vip| vip.addresses()).map(|(_, ip)| ip).collect());
+            let connections = &mut self.virtual_ips.connections;
+            connections.configure(all.iter().flat_map(|vip| vip.addresses()).map(|(_, ip)| ip).collect());
+            if all.iter().any(|vip| vip.handover_ms().is_some()) {
+                connections.expect_handovers();
+            }
         }
     }
 
@@ -185,11 +186,7 @@ impl Daemon {
             return Destination::Returning;
         }
 
-        let is_holder = |node: status::NodeState<'_>| {
-            let activity = node.history(address).and_then(status::ResourceHistory::activity);
-            node.name() != Some(own) && node.is_online() && activity == Some(Activity::Started)
-        };
-        if status::nodes(cib).any(is_holder) { Destination::Away } else { Destination::Undecided }
+        Destination::Undecided
     }
 
     /// Call before the core gets the result, so that the other nodes hear of a handover first.

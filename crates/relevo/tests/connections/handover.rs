@@ -225,3 +225,23 @@ fn an_address_whose_routes_leave_with_it_gets_no_handover() {
     move_to(&c, "nodo2");
     link.assert_both_are_told();
 }
+
+#[test]
+fn a_clone_that_is_ordered_before_the_address_stops_afterwards() {
+    let Some(c) = serving("handover-clone", 2, PATIENT, LONG) else { return };
+    c.ok(
+        "nodo1",
+        "pcs resource create web ocf:pacemaker:Dummy state=/run/web.state clone interleave=true --wait",
+    );
+    c.ok("nodo1", "pcs constraint order web-clone then vip");
+    let links = Server::on(&c, "nodo1").connect_both(&c, "host");
+
+    let drain = begin(&c, "nodo2", "relevo drain nodo1");
+    await_holder(&c, "nodo2");
+    std::thread::sleep(REPORTING_TIME);
+    c.ok("nodo1", "test -e /run/web.state");
+
+    drop(links);
+    finish(drain);
+    c.ok("nodo1", "test ! -e /run/web.state");
+}

@@ -46,9 +46,12 @@ fn a_restart_keeps_the_connections_and_a_stop_ends_them() {
     let server = Server::on(&c, "nodo1");
     let links = server.connect_both(&c, "host");
 
-    for restart in
-        ["pcs resource restart slow", "pcs resource update slow state=/run/other", "pcs resource restart vip"]
-    {
+    for restart in [
+        "pcs resource restart slow",
+        "pcs resource update slow state=/run/other",
+        "pcs resource restart vip",
+        "crm resource restart slow",
+    ] {
         c.ok("nodo2", &format!("{restart} && crm_resource --wait"));
         await_holder(&c, "nodo1");
         links.iter().for_each(Link::assert_alive);

@@ -55,7 +55,9 @@ pub use operation::{
     NewOperation, OperationReport, add_operation, remove_operation_by_id, remove_operations, update_operation,
 };
 pub use references::ReferenceReport;
-pub use restart::{Restart, RestartFailure, RestartReport, RestartStep, restart, restart_with_progress};
+pub use restart::{
+    Restart, RestartFailure, RestartNotice, RestartReport, RestartStep, restart, restart_with_progress,
+};
 pub use self_validation::SelfValidationReport;
 pub use state::{Roles, State, StateReport};
 pub use update::{Update, UpdateReport, update};

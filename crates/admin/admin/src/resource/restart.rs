@@ -133,7 +133,7 @@ pub fn restart_with_progress(
     let ban_from = node.filter(|_| target.kind().is_multi_instance());
     let by_ban = ban_from.is_some();
 
-    let _notice = RestartNotice::give(&doc, &before, timeout_s);
+    let _notice = RestartNotice::give(env)?;
     let hold = env.change(|_, doc| Ok(Hold::apply(doc, id, ban_from)))?;
     progress(RestartStep::Stopping { by_ban });
     let stopped = complete(env, id, "shutdown", timeout_s, |now| {
@@ -252,22 +252,29 @@ fn lasting_instances(doc: &Document, state: &State) -> BTreeMap<String, usize> {
 
 /// Tells the holders of virtual IPs that a stop is part of a restart, so that they keep their connections. Without it the
 /// restart still works, so errors are ignored.
-struct RestartNotice {
+pub struct RestartNotice {
     holders: Vec<String>,
 }
 
 impl RestartNotice {
     /// How long the notice can outlast a command that is interrupted.
-    const MAX_S: u64 = 300;
+    const VALIDITY_S: i64 = 300;
 
-    fn give(doc: &Document, state: &State, timeout_s: u64) -> RestartNotice {
-        let all = vip::all(doc);
-        let holders = BTreeSet::from_iter(all.iter().flat_map(|vip| state.active(vip.leader.id()).started));
+    /// The notice lasts until the value is dropped. A CIB file has no holders to tell.
+    ///
+    /// # Errors
+    /// If the CIB cannot be read.
+    pub fn give(env: &mut Env<'_>) -> Result<RestartNotice, Error> {
+        let mut holders = BTreeSet::new();
+        if env.need_live().is_ok() {
+            let doc = env.load()?;
+            let state = State::of(&doc);
+            holders.extend(vip::all(&doc).iter().flat_map(|vip| state.active(vip.leader.id()).started));
+        }
+
         let notice = RestartNotice { holders: Vec::from_iter(holders) };
-
-        let until_s = sys::clock::now_s().saturating_add_unsigned(timeout_s.min(Self::MAX_S));
-        notice.set(Some(&until_s.to_string()));
-        notice
+        notice.set(Some(&(sys::clock::now_s() + Self::VALIDITY_S).to_string()));
+        Ok(notice)
     }
 
     fn set(&self, value: Option<&str>) {

@@ -162,6 +162,19 @@ impl Orphans {
         self.add(now, &Node { id, name }, open, &evidence);
     }
 
+    /// A host that answers after its fencing has booted, and has none of its connections. The probe for the virtual IP
+    /// remains, because a device may have lied.
+    pub fn handle_fencing(&mut self, node: &str) {
+        for peer in self.peers.values_mut().filter(|peer| peer.name == node) {
+            peer.host.clear();
+        }
+        for batch in self.batches.iter_mut().filter(|batch| batch.node.name == node) {
+            if let Evidence::Absent { host, .. } = &mut batch.evidence {
+                host.clear();
+            }
+        }
+    }
+
     /// A node is a member again.
     pub fn handle_return(&mut self, id: NodeId) {
         for batch in self.batches.iter_mut().filter(|batch| batch.node.id == id) {

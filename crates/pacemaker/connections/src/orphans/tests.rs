@@ -137,3 +137,11 @@ fn a_reset_is_repeated_while_the_client_answers_and_counted_once() {
     assert_eq!(counts[..4], [(2, 0), (2, 1), (2, 0), (1, 0)]);
     assert_eq!(counts.len(), PAUSES_MS.len() + 1, "a silent client is given up");
 }
+
+#[test]
+fn a_host_that_answers_after_its_fencing_is_no_sign_of_life() {
+    let mut scene = Scene::new();
+    scene.lose_after(6_600);
+    scene.orphans.handle_fencing("a");
+    assert_eq!(scene.orphans.tasks(scene.now, &[VIP].into())[0].watched_host, Some(Vec::new()));
+}

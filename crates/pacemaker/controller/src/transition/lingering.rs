@@ -7,6 +7,9 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use base::Task;
+use cib_model::constraint;
+use cib_model::resource::{self, Resource};
+use cib_model::vip::{self, VirtualIp};
 use xml::Document;
 
 use super::{Action, Graph, Kind};
@@ -52,19 +55,31 @@ impl Lingering {
         self.has_held |= has_held;
     }
 
-    /// Each former holder with the resource of the unit that serves its connections.
+    /// Each former holder with the primitives that serve its connections.
     fn units<'a>(&'a self, cib: &'a Document) -> BTreeSet<(&'a str, &'a str)> {
         let mut units = BTreeSet::new();
-        for vip in cib_model::vip::all(cib) {
-            let Some(service) = vip.unit().and_then(|unit| cib_model::vip::with_unit(cib, unit)) else {
-                continue;
-            };
+        for vip in vip::all(cib) {
             for (node, address) in &self.handovers {
                 if vip.addresses().any(|(_, ip)| ip == *address) {
-                    units.insert((node.as_str(), service.id()));
+                    units.extend(services(cib, &vip).into_iter().map(|id| (node.as_str(), id)));
                 }
             }
         }
         units
     }
+}
+
+/// The unit of `--service`, and the clones that the administrator has ordered before an address.
+fn services<'a>(cib: &'a Document, vip: &VirtualIp<'a>) -> Vec<&'a str> {
+    let mut services = Vec::from_iter(vip.unit().and_then(|unit| vip::with_unit(cib, unit)));
+    for order in constraint::all(cib).filter(|one| !one.id().starts_with(vip::CONSTRAINT_PREFIX)) {
+        if vip.addresses().any(|(address, _)| order.attr("then") == Some(address.id()))
+            && let Some(first) = order.attr("first").and_then(|id| Resource::find(cib, id))
+            && first.is(resource::Kind::Clone)
+            && !first.is_promotable()
+        {
+            services.extend(first.primitives());
+        }
+    }
+    services.into_iter().map(Resource::id).collect()
 }

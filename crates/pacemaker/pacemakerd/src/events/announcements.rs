@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
+use base::FenceAction;
 use event_log::{Change, Entry, Event};
 use pacemaker_core::Group;
 use sys::poll::EventFd;
@@ -114,6 +115,12 @@ impl Daemon {
 
         if matches!(entry.event, Event::Joined { .. } | Event::Stalled { .. }) {
             self.host.note_join();
+        }
+        if let Event::Fenced { node, action, failure: None, .. } = &entry.event
+            && FenceAction::parse(action) != Some(FenceAction::On)
+            && !entry.is_late
+        {
+            self.virtual_ips.connections.handle_fencing(node);
         }
         self.health.note(&entry);
         self.agent_errors.follow(&entry, &self.identity.name, self.pacemaker.copy());

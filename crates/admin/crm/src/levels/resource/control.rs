@@ -1,7 +1,7 @@
 //! Starting, stopping and moving resources.
 
 use admin::resource::attribute::{self, AttributeReport};
-use admin::resource::{self, Clear, Expiry, Move, MoveReport, Rules};
+use admin::resource::{self, Clear, Expiry, Move, MoveReport, RestartNotice, Rules};
 use base::Role;
 
 use super::{ResourceError, expand, find, without_empty_node};
@@ -54,6 +54,7 @@ pub(super) fn set_clone_role(shell: &Shell, ids: &[String], role: Role) -> Resul
 /// a CIB file, leaves `target-role=Started`, and does not wait for the start.
 pub(super) fn restart(shell: &mut Shell, ids: &[String]) -> Result<(), Error> {
     let ids = &expand(shell, ids)?;
+    let (_notice, _) = shell.store()?.run(RestartNotice::give)?;
     info(&format!("ordering {} to stop", ids.join(", ")));
     shell.stop_and_wait(ids)?;
     info(&format!("ordering {} to start", ids.join(", ")));
