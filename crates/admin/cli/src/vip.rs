@@ -12,7 +12,7 @@ use pcs::report::{Failure, Outcome};
 use pcs::standalone;
 use serde_json::json;
 use vip::keepalived::{self, Takeover};
-use vip::{CheckOptions, Detail, Plan, QuorumRule, Request, Role};
+use vip::{CheckOptions, Claim, Detail, Plan, QuorumRule, Request, Role};
 
 use crate::call::UsageError;
 use crate::definition::{Command, Form, JSON, Opt, YES};
@@ -65,7 +65,12 @@ const APPLY: Opt = Opt::flag("apply", "Run the imported commands, and take over 
 const GATEWAY: Opt = Opt::single("gateway", "ADDRESS", "Leave a node that cannot ping this address");
 const INTERFACE: Opt =
     Opt::single("interface", "NAME", "The interface (default: the one in the network of the address)");
-const PREFER: Opt = Opt::single("prefer", "NODE", "Return to this node whenever it is healthy");
+const PREFER: Opt = Opt::single(
+    "prefer",
+    "A,B",
+    "Return to the first node whenever it is healthy, and fail over in this order",
+);
+const UNDO: Opt = Opt::flag("undo", "Let the address, or each one, return to its preferred node");
 const ID: Opt = Opt::single("id", "ID", "The id of the resource (default: vip)");
 const FAST: Opt =
     Opt::flag("fast", "Use the shortest timeouts; a node that is silent for 225 ms counts as failed");
@@ -142,10 +147,10 @@ pub(crate) const COMMAND: Command = Command {
             run: |call| run(|context| if call.is_json() { list_json(context) } else { list(context, &[]) }),
         },
         Form {
-            usage: "move ADDRESS|ID [NODE]",
-            about: Some("Move an address to another node"),
-            examples: &["move 192.0.2.10 web2"],
-            options: &[YES],
+            usage: "move [ADDRESS|ID] [NODE]",
+            about: Some("Move an address to another node, overriding --prefer until --undo"),
+            examples: &["move 192.0.2.10 web2", "move 192.0.2.10 --undo"],
+            options: &[UNDO, YES],
             run: run_move,
         },
         Form {
@@ -392,30 +397,59 @@ fn run_add(call: &Call) -> Exit {
         request.validate()?;
 
         *needs_cluster = true;
-        let names = connect_declared(context, &request.nodes, &request.removed_nodes, !call.has(DRY_RUN))?;
-        for (host, name) in request.nodes.iter().zip(&names) {
-            request.node_addresses.extend(host.parse().ok().map(|ip| (name.clone(), ip)));
+        let had_cluster = context.paths.has_cluster();
+        let mut names =
+            connect_declared(context, &request.nodes, &request.removed_nodes, !call.has(DRY_RUN))?;
+        if names.is_empty() || call.has(DRY_RUN) {
+            return add(context, call, request, names, None);
         }
-        for removed in &mut request.removed_nodes {
-            *removed = member_name(context, removed);
-        }
-        if let Some(preferred) = &mut request.prefer {
-            let given = request.nodes.iter().zip(&names).find(|(host, _)| *host == preferred);
-            *preferred = given.map_or_else(|| member_name(context, preferred), |(_, name)| name.clone());
-        }
-        request.nodes = names;
 
-        let plan = vip::plan(&mut forced_env(context, call), &request)?;
-        let detail = if call.has(VERBOSE) { Detail::Commands } else { Detail::Brief };
-        execute(context, call, plan, detail)
+        let claim = Claim::take(&mut context.env(), &names)?;
+        let outcome = (|| {
+            // Another command has created the cluster meanwhile, and has chosen the names and the tokens.
+            if context.paths.has_cluster() != had_cluster {
+                names = connect_declared(context, &request.nodes, &request.removed_nodes, true)?;
+            }
+            add(context, call, request, names, Some(&claim))
+        })();
+        claim.release(&mut context.env());
+        outcome
     })
+}
+
+/// `names` are the node names of the hosts that the request has.
+fn add(
+    context: &mut Context<'_>,
+    call: &Call,
+    mut request: Request,
+    names: Vec<String>,
+    claim: Option<&Claim>,
+) -> Outcome {
+    for (host, name) in request.nodes.iter().zip(&names) {
+        request.node_addresses.extend(host.parse().ok().map(|ip| (name.clone(), ip)));
+    }
+    for removed in &mut request.removed_nodes {
+        *removed = member_name(context, removed);
+    }
+
+    let mut preferred = request.preferred();
+    for node in &mut preferred {
+        let given = request.nodes.iter().zip(&names).find(|(host, _)| *host == node);
+        *node = given.map_or_else(|| member_name(context, node), |(_, name)| name.clone());
+    }
+    request.set_preferred(&preferred);
+    request.nodes = names;
+
+    let plan = vip::plan(&mut forced_env(context, call), &request)?;
+    let detail = if call.has(VERBOSE) { Detail::Commands } else { Detail::Brief };
+    execute(context, call, plan, detail, claim)
 }
 
 fn run_convert(call: &Call) -> Exit {
     run(|context| {
         connect(context, &[], !call.has(DRY_RUN))?;
         let plan = vip::plan_conversion(&mut forced_env(context, call))?;
-        execute(context, call, plan, Detail::Commands)
+        execute(context, call, plan, Detail::Commands, None)
     })
 }
 
@@ -465,7 +499,7 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String], needs_cluste
     let advice =
         translation.findings.iter().find(|one| matches!(one.outcome, keepalived::Outcome::Advice(_)));
     plan.notes.extend(advice.map(ToString::to_string));
-    execute(context, call, plan, Detail::Commands)
+    execute(context, call, plan, Detail::Commands, None)
 }
 
 fn remove(context: &mut Context<'_>, call: &Call) -> Outcome {
@@ -485,6 +519,13 @@ fn config(context: &mut Context<'_>) -> Outcome {
 
 fn run_move(call: &Call) -> Exit {
     let node = call.operands.get(1).map(String::as_str);
+    match (call.has(UNDO), call.operands.len()) {
+        (true, 2) => return Err("--undo takes no node".into()),
+        (true, _) => return run(|context| undo_move(context, call.operands.first())),
+        (false, 0) => return Err("give the address or the id of a virtual IP".into()),
+        (false, _) => {}
+    }
+
     run(|context| {
         let id = vip::move_to(&mut context.env(), call.operand(), node)?;
         let cib = context.load()?;
@@ -497,13 +538,28 @@ fn run_move(call: &Call) -> Exit {
     })
 }
 
+fn undo_move(context: &mut Context<'_>, name: Option<&String>) -> Outcome {
+    let ids = vip::undo_move(&mut context.env(), name.map(String::as_str))?;
+    if ids.is_empty() {
+        context.output("No move overrides a preference, so there is nothing to undo.");
+        return Ok(());
+    }
+    list(context, &ids)
+}
+
 fn forced_env<'a>(context: &'a mut Context<'_>, call: &Call) -> admin::Env<'a> {
     let mut env = context.env();
     env.force = admin::Force::flags(call.has(FORCE).then_some(ForceFlag::Force));
     env
 }
 
-fn execute(context: &mut Context<'_>, call: &Call, mut plan: Plan, detail: Detail) -> Outcome {
+fn execute(
+    context: &mut Context<'_>,
+    call: &Call,
+    mut plan: Plan,
+    detail: Detail,
+    claim: Option<&Claim>,
+) -> Outcome {
     if !std::io::stdin().is_terminal() || call.is_json() {
         plan.require_confirmed()?;
     }
@@ -533,6 +589,9 @@ fn execute(context: &mut Context<'_>, call: &Call, mut plan: Plan, detail: Detai
     let has_steps = !plan.steps.is_empty();
     let is_applied = has_steps && !call.has(DRY_RUN) && is_confirmed(context, call, &mut plan)?;
     if is_applied {
+        if let Some(claim) = claim {
+            claim.renew(&mut context.env())?;
+        }
         vip::apply(&mut context.env(), &plan, detail)?;
     }
 

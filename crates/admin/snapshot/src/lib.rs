@@ -22,6 +22,7 @@ mod resources;
 pub mod ring_settings;
 mod risks;
 pub mod secrets;
+mod virtual_ips;
 mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -378,6 +379,7 @@ impl Snapshot {
         found.extend(warnings::local(self, outside));
         found.extend(risks::all(self, cib, trials));
         found.extend(warnings::risky_devices(cib));
+        found.extend(virtual_ips::findings(cib));
         found.extend(warnings::unknown(outside));
 
         // In a CIB that ACLs have filtered, constraints seem to refer to missing resources.

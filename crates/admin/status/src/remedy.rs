@@ -123,6 +123,8 @@ pub enum Remedy {
     SetSbdTimeout(u64),
     RemoveTwoNode,
     ResetTokenTimeout,
+    /// Lets this virtual IP return to its preferred node.
+    UndoMove(String),
     Protect,
     ProtectWithWitness,
     TestNotification(String),
@@ -212,6 +214,7 @@ impl Remedy {
                 "pcs stonith sbd device setup device=DISK watchdog-timeout={watchdog_s} msgwait-timeout={msgwait_s}"
             ),
             Self::SetSbdTimeout(seconds) => format!("pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT={seconds}"),
+            Self::UndoMove(id) => format!("relevo vip move {id} --undo"),
             Self::ResetTokenTimeout => "pcs cluster config update totem token= token_coefficient=".into(),
             Self::RemoveTwoNode => {
                 "sed -i '/^[[:space:]]*two_node:/d' /etc/corosync/corosync.conf; pcs cluster sync".into()

@@ -19,7 +19,7 @@ use xml::Document;
 use super::edit::{Edit, Primitive, Tie};
 use super::ownership::exclusive_parts;
 use super::request::{Address, Millis, TimedCheck, Wanted, default_rise};
-use super::{QuorumRule, fast, pairs, references};
+use super::{QuorumRule, fast, pairs, preference, references};
 
 /// A failed start is tried again after this time.
 const RETRY: (&str, &str) = ("failure-timeout", "60s");
@@ -29,9 +29,6 @@ const QUICK_RETRY: (&str, &str) = ("failure-timeout", "10s");
 /// Otherwise a part that fails on all nodes would move the address at every retry.
 const NOT_CRITICAL: (&str, &str) = ("critical", "false");
 const STICKINESS: (&str, &str) = ("resource-stickiness", "800");
-/// Outweighs the stickiness of many addresses, and of what is colocated with them.
-const PREFERENCE: &str = "100000";
-const LEGACY_PREFERENCE: &str = "1000";
 /// How long an interface may be down before the address moves: as long as the automatic token timeout.
 const HOLD_MS: u32 = 2_500;
 /// The agent kills a command at its timeout; the operation gets this much longer, so that the agent can name the cause.
@@ -69,7 +66,7 @@ pub(super) struct Layout<'a> {
     pub id: &'a str,
     pub wanted: &'a Wanted<'a>,
     pub places: Vec<Placed>,
-    pub preferred: Option<String>,
+    pub preferred: Vec<String>,
     /// The value of [`vip::FAST`]; empty unless the address is fast.
     pub saved_token: String,
     pub has_fencing: bool,
@@ -146,14 +143,6 @@ impl Layout<'_> {
         wanted
     }
 
-    /// The score for the preferred node. A conversion keeps one that the administrator has set.
-    fn preference(&self) -> String {
-        let constraints = self.converted.map(VirtualIp::constraints).unwrap_or_default();
-        let legacy = constraints.into_iter().find(|one| one.id().ends_with("-prefer"));
-        let score = legacy.and_then(|one| one.rules().next()?.attr("score"));
-        score.filter(|score| *score != LEGACY_PREFERENCE).unwrap_or(PREFERENCE).into()
-    }
-
     /// How long an interface must be down before the address moves.
     pub fn hold(&self) -> Millis {
         // The administrator may have given the link check a further subject. The new one then inherits its hold time.
@@ -183,7 +172,7 @@ impl Layout<'_> {
 
         builder.addresses(existing.as_ref())?;
         builder.service()?;
-        builder.checks()?;
+        builder.checks(existing.as_ref())?;
         builder.routes()?;
         builder.hook()?;
         builder.notify()?;
@@ -541,9 +530,10 @@ impl Builder<'_> {
         all.into_iter().zip(equal).collect()
     }
 
-    fn checks(&mut self) -> Result<(), Error> {
+    fn checks(&mut self, existing: Option<&VirtualIp<'_>>) -> Result<(), Error> {
         let layout = self.layout;
         let mut is_healthy = String::new();
+        let mut is_stable = String::new();
         for (mut check, id) in self.wanted_checks() {
             // The result of another program or URL must not count for this one, even for a moment.
             let has_same_subject = |one: Resource<'_>| {
@@ -560,11 +550,13 @@ impl Builder<'_> {
                 self.changes.new_checks.push((id.clone(), !check.is_required));
             }
 
-            is_healthy += &format!(" and {id} eq {}", Level::Healthy.score());
+            let passes = format!(" and {id} eq {}", Level::Healthy.score());
+            is_healthy += &passes;
+            is_stable += &passes;
             if check.part == Part::Gateway {
                 check.parameters.set("name", &id);
             } else if layout.wanted.request.prefer_delay.is_some() {
-                is_healthy += &format!(" and defined {}", stable_attribute(&id));
+                is_stable += &format!(" and defined {}", stable_attribute(&id));
             }
 
             let mut primitive = self.primitive(check.part, &id, check.parameters);
@@ -583,12 +575,16 @@ impl Builder<'_> {
             }
         }
 
-        if let Some(node) = &layout.preferred {
-            let expression = format!("#uname eq {node}{is_healthy}");
-            self.tie(
-                format!("{}-prefer", layout.id),
-                Tie::Rule { resource: self.leader.clone(), score: layout.preference(), expression },
-            );
+        for (index, node) in layout.preferred.iter().enumerate() {
+            let (name, score, condition) = if index == 0 {
+                let score = preference::of_first(node, existing, layout.converted.is_some());
+                (format!("{}-prefer", layout.id), score, &is_stable)
+            } else {
+                let score = preference::of_later(index, layout.preferred.len());
+                (format!("{}.choice-{}", layout.id, index + 1), score, &is_healthy)
+            };
+            let expression = format!("#uname eq {node}{condition}");
+            self.tie(name, Tie::Rule { resource: self.leader.clone(), score, expression });
         }
         Ok(())
     }

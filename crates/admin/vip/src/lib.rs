@@ -7,6 +7,7 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
 
 mod apply;
+mod claim;
 mod conversion;
 mod edit;
 mod fast;
@@ -21,6 +22,7 @@ mod notes;
 mod ownership;
 mod place;
 mod plan;
+mod preference;
 mod quorum;
 mod references;
 mod repair;
@@ -33,10 +35,12 @@ mod tests;
 
 pub use agents::vip_notify::Role;
 pub use apply::{Detail, apply};
+pub use claim::Claim;
 pub use conversion::plan_conversion;
 pub use manage::{VirtualIp, list, move_to, remove};
 pub use members::{NodeChange, RemovalReport};
 pub use plan::{Plan, plan};
+pub use preference::{set_override, undo_move};
 pub use quorum::QuorumRule;
 pub use request::{CheckOptions, Millis, Request};
 pub use site::SiteReport;

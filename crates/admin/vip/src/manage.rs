@@ -14,14 +14,14 @@ use xml::Document;
 use super::apply::{Detail, is_detail, run_all};
 use super::layout::{Changes, Layout};
 use super::ownership::exclusive_parts;
-use super::{QuorumRule, Request, SETTLE, Step, fast, place, quorum};
+use super::{QuorumRule, Request, SETTLE, Step, fast, place, preference, quorum};
 
 reports! {
     pub(super) enum ManageReport {
         Unknown { name: String } = Other("There is no virtual IP '{name}'; 'relevo vip list' shows them"),
         UnknownNode { name: String, nodes: String } = Other("'{name}' is not one of the nodes {nodes}"),
         Unhealthy { node: String, problem: String } = Other("The address would not stay on {node}: {problem}"),
-        Preferred { node: String } = Other("The address would return to {node}, which it prefers. Repeat 'relevo vip add' with another --prefer, or none"),
+        Preferred { node: String } = Other("The address would return to {node}, which it prefers. To move it, first run 'relevo vip convert'"),
         Maintenance = Other("The cluster is in maintenance mode, so it starts and stops nothing. To end that: pcs property set maintenance-mode=false"),
         StillFast = Other("The fast token timeout still applies. To end it: {}", ::status::Remedy::ResetTokenTimeout),
         RemovedAddress { ip: String, id: String, others: String } = Other("Removed {ip} from {id}, which keeps {others}"),
@@ -69,7 +69,10 @@ fn address_named<'a>(cib: &'a Document, name: &str) -> Option<(Resource<'a>, IpA
 }
 
 /// The id of the virtual IP with this id or address, and its parts unless it is a plain IPaddr2 resource.
-fn find<'a>(cib: &'a Document, name: &str) -> Result<(&'a str, Option<vip::VirtualIp<'a>>), Error> {
+pub(super) fn find<'a>(
+    cib: &'a Document,
+    name: &str,
+) -> Result<(&'a str, Option<vip::VirtualIp<'a>>), Error> {
     let address = address_named(cib, name).map(|(resource, _)| resource.id());
     if let Some(vip) = vip::find(cib, address.unwrap_or(name)) {
         return Ok((vip.id, Some(vip)));
@@ -154,6 +157,12 @@ fn warnings(cib: &Document, state: &State, vip: &vip::VirtualIp<'_>) -> Vec<Stri
             vip.results(node).iter().filter_map(|result| Some(format!("{node}: {}", result.warning?))),
         );
     }
+    if let Some(node) = vip.overridden_preference() {
+        all.push(format!(
+            "it was moved by hand, and does not return to {node} until 'relevo vip move {} --undo'",
+            vip.id
+        ));
+    }
     if vip.is_legacy {
         all.push(
             "stickiness can outweigh its checks; once all nodes are upgraded, run 'relevo vip convert'"
@@ -200,7 +209,8 @@ pub fn list(cib: &Document) -> Vec<VirtualIp> {
     all
 }
 
-/// Moves a virtual IP to this node or to the best other one, and leaves no constraint. Returns its id.
+/// Moves a virtual IP to this node or to the best other one, and leaves no constraint. Unless that is its preferred node, the
+/// preference stays overridden. Returns its id.
 ///
 /// # Errors
 /// If the address would not stay there.
@@ -210,7 +220,11 @@ pub fn move_to(env: &mut Env<'_>, name: &str, node: Option<&str>) -> Result<Stri
     let leader = vip.as_ref().map_or(id, |vip| vip.leader.id());
     let node = node.map(|name| node_named(&nodes::names(&cib), name)).transpose()?;
     let holders = State::of(&cib).active(leader).started;
-    if node.as_ref().is_some_and(|node| holders.contains(node)) {
+    let preferred = vip.as_ref().filter(|vip| !vip.is_legacy).and_then(vip::VirtualIp::preferred_node);
+    if let Some(node) = node.as_ref().filter(|node| holders.contains(*node)) {
+        if let Some(preferred) = preferred {
+            preference::save_override(env, id, preferred != node)?;
+        }
         return Ok(id.into());
     }
 
@@ -228,14 +242,26 @@ pub fn move_to(env: &mut Env<'_>, name: &str, node: Option<&str>) -> Result<Stri
         }
         if let Some(node) = vip
             .preferred_node()
-            .filter(|node| holders.contains(*node) && problems(&cib, node, vip).is_empty())
+            .filter(|node| vip.is_legacy && holders.contains(*node) && problems(&cib, node, vip).is_empty())
         {
             return Err(Error::failed(ManageReport::Preferred { node: node.into() }));
         }
     }
 
     let request = MoveAutoclean { id: leader.into(), node, wait: SETTLE, ..MoveAutoclean::default() };
-    without(env, is_detail, |env| resource::move_autoclean(env, &request))?;
+    let run = |env: &mut Env<'_>| without(env, is_detail, |env| resource::move_autoclean(env, &request));
+    let Some(preferred) = preferred else { return run(env).map(|()| id.into()) };
+
+    let was_overridden = vip.as_ref().and_then(vip::VirtualIp::overridden_preference).is_some();
+    preference::save_override(env, id, true)?;
+    if let Err(error) = run(env) {
+        attempt(env, |env| preference::save_override(env, id, was_overridden));
+        return Err(error);
+    }
+
+    if State::of(&env.load()?).active(leader).started.contains(preferred) {
+        preference::save_override(env, id, false)?;
+    }
     Ok(id.into())
 }
 
@@ -262,7 +288,7 @@ fn remove_address(
         id: vip.id,
         wanted: &wanted,
         places: wanted.addresses.iter().map(|address| place::as_configured(vip, address)).collect(),
-        preferred: request.prefer.clone(),
+        preferred: request.preferred(),
         saved_token: fast::saved_by(vip).unwrap_or_default().into(),
         has_fencing: property::in_effect(cib).is_on("fencing-enabled"),
         quorum: QuorumRule::stored_for(vip),

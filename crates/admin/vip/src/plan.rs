@@ -114,7 +114,7 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
 pub(super) struct Candidate<'a> {
     pub wanted: Wanted<'a>,
     pub id: String,
-    pub preferred: Option<String>,
+    pub preferred: Vec<String>,
     pub surveys: Surveys,
     /// The CIB without the edits for this request.
     before: Document,
@@ -154,6 +154,8 @@ pub(super) struct Planner {
     pub changes: Changes,
     pub ids: Vec<String>,
     pub notes: Vec<String>,
+    /// Whether a virtual IP is created or converted. An update does not repeat what applies to the whole cluster.
+    has_new: bool,
     last: Vec<Step>,
     /// The removal of running nodes, which follows all other steps.
     retirement: Option<Step>,
@@ -167,6 +169,7 @@ impl Planner {
             changes: Changes::default(),
             ids: Vec::new(),
             notes: Vec::new(),
+            has_new: false,
             last: Vec::new(),
             retirement: None,
             unconfirmed: Vec::new(),
@@ -179,7 +182,11 @@ impl Planner {
         if request.is_fast && self.site.has_fencing {
             return Err(Error::failed(PlanReport::FastWithFencing));
         }
-        let preferred = request.prefer.as_ref().map(|name| node_named(&self.site.nodes, name)).transpose()?;
+        let preferred = request
+            .preferred()
+            .iter()
+            .map(|name| node_named(&self.site.nodes, name))
+            .collect::<Result<_, _>>()?;
         let id = identify(&self.site.cib, &wanted)?;
 
         let surveys = survey::ask(env, &self.site.hosts, &Question::Survey(Box::new(request.clone())))?;
@@ -254,7 +261,11 @@ impl Planner {
         layout.build(&mut self.site.cib, &mut self.changes)?;
         self.plan_check_results(env, candidate, layout.is_unit_running);
         self.notes.extend(notes::of_virtual_ip(&layout, existing.as_ref()));
-        self.notes.extend(quorum::notes(&layout, &self.site));
+        let is_new = existing.as_ref().is_none_or(|vip| vip.is_legacy);
+        if is_new || existing.as_ref().map(QuorumRule::stored_for) != Some(layout.quorum) {
+            self.notes.extend(quorum::notes(&layout, &self.site));
+        }
+        self.has_new |= is_new;
 
         let dropped = existing.as_ref().and_then(VirtualIp::unit).filter(|unit| wanted.unit != Some(*unit));
         if let Some(service) = dropped.and_then(|unit| cib_model::vip::with_unit(before, unit)) {
@@ -324,8 +335,13 @@ impl Planner {
         steps.extend(self.retirement);
 
         let conf = fast::conf_after(self.site.conf.as_ref(), &steps);
-        let detection = fast::detection_note(&conf, moves_only_addresses);
-        self.notes.extend(notes::of_cluster(&self.site, detection, &role_checks));
+        if self.has_new || steps.iter().any(|step| matches!(step, Step::SetTotem { .. })) {
+            self.notes.push(fast::detection_note(&conf, moves_only_addresses));
+        }
+        self.notes.extend(role_checks.iter().map(|id| notes::of_role_check(id)));
+        if self.has_new && !self.site.has_fencing {
+            self.notes.push(notes::NO_FENCING.into());
+        }
         let notes = steps.iter().filter_map(Step::summary).chain(self.notes).collect();
         let absent = self.site.roster.iter().flat_map(members::Roster::absent).collect();
         Plan { ids: self.ids, steps, notes, unconfirmed: self.unconfirmed, absent }

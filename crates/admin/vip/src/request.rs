@@ -16,7 +16,7 @@ use cib_model::resource::Resource;
 use cib_model::vip::{MAX_HANDOVER_MS, Part, VirtualIp};
 use serde::{Deserialize, Serialize};
 
-use super::{QuorumRule, fast};
+use super::{QuorumRule, fast, preference};
 
 /// With three, another node has a whole interval to report a common failure before this one counts as failed.
 const DEFAULT_FALL: u32 = 3;
@@ -38,6 +38,7 @@ reports! {
         Route { text: String } = Other(
             "{text:?} is not a route such as '203.0.113.0/24 via 192.0.2.1'; its options are {}", vip_route::OPTIONS.join(", ")
         ),
+        ManyPreferred = Other("--prefer takes at most {} nodes", preference::NODES_MAX),
         Count = Other("fall and rise are numbers from {} to {}", COUNTS.start(), COUNTS.end()),
         LongHandover = Other("--handover may be at most {} minutes, because a shutdown waits for it", MAX_HANDOVER_MS / 60_000),
         NoWayBack { what: &'static str } = Other("--handover cannot be used with {what}, because the former holder could not answer its clients"),
@@ -121,7 +122,7 @@ pub struct Request {
     pub notify: BTreeMap<Role, String>,
     pub hook_timeout: Option<Millis>,
     pub hook_user: Option<String>,
-    /// The node to which the address returns whenever that node is healthy.
+    /// Nodes, separated by commas. The address returns to the first whenever that is healthy, and fails over in this order.
     pub prefer: Option<String>,
     pub prefer_delay: Option<Millis>,
     /// How long the former holder may finish its connections after a planned move.
@@ -215,6 +216,11 @@ fn collapse<T: PartialEq>(values: &mut Vec<T>) {
 
 fn texts<T: ToString>(values: impl IntoIterator<Item = T>) -> Vec<String> {
     values.into_iter().map(|value| value.to_string()).collect()
+}
+
+/// A list with commas, unless it is empty.
+fn joined<T: ToString>(values: impl IntoIterator<Item = T>) -> Option<String> {
+    Some(texts(values).join(",")).filter(|list| !list.is_empty())
 }
 
 fn number(resource: Resource<'_>, name: &str) -> Option<u32> {
@@ -337,7 +343,7 @@ impl Request {
                 .collect(),
             hook_timeout: hook.and_then(|hook| number(hook, "timeout_ms")).map(Millis),
             hook_user: of_hook("user"),
-            prefer: vip.preferred_node().map(str::to_string),
+            prefer: joined(vip.preferences().iter().map(|one| one.node)),
             prefer_delay: of_checks("stable_ms").and_then(|text| text.parse().ok()).map(Millis),
             handover: vip.handover_ms().map(Millis),
             is_fast: fast::saved_by(vip).is_some(),
@@ -346,6 +352,17 @@ impl Request {
         };
         request.add_checks(vip.checks.iter().filter_map(TimedCheck::of).collect());
         request
+    }
+
+    /// The nodes of [`Request::prefer`].
+    pub fn preferred(&self) -> Vec<String> {
+        texts(self.prefer.iter().flat_map(|list| list.split(',')).map(str::trim))
+    }
+
+    /// Without nodes, this also removes the delay.
+    pub fn set_preferred(&mut self, nodes: &[String]) {
+        self.prefer = joined(nodes);
+        self.prefer_delay = self.prefer_delay.filter(|_| !nodes.is_empty());
     }
 
     /// Gives a request without checks these, with no option that only repeats a default.
@@ -431,7 +448,7 @@ impl Request {
     }
 
     /// The options of the equivalent command, each with its values.
-    fn options(&self) -> Vec<(&'static str, Vec<String>)> {
+    pub(super) fn options(&self) -> Vec<(&'static str, Vec<String>)> {
         let mut options = vec![
             ("id", texts(&self.id)),
             ("nodes", texts((!self.nodes.is_empty()).then(|| self.nodes.join(",")))),
@@ -511,6 +528,16 @@ impl Request {
             }
             if self.routes[..index].contains(text) {
                 return Err(RequestReport::Repeated { text: text.clone() });
+            }
+        }
+        let preferred = self.preferred();
+        if preferred.len() > preference::NODES_MAX {
+            return Err(RequestReport::ManyPreferred);
+        }
+        for (index, node) in preferred.iter().enumerate() {
+            require_name(node, "a node", usize::MAX)?;
+            if preferred[..index].contains(node) {
+                return Err(RequestReport::Repeated { text: node.clone() });
             }
         }
         if self.fall.iter().chain(&self.rise).any(|count| !COUNTS.contains(count)) {

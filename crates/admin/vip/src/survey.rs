@@ -43,6 +43,7 @@ pub enum Question {
     Standing,
     /// The configuration and the keys of its cluster, for a host that is to join it.
     Description,
+    Claim(super::claim::Action),
 }
 
 impl Question {
@@ -62,6 +63,7 @@ impl Question {
                 json!(daemon::inspect(file).map_err(|error| error.to_string()))
             }
             Question::ControlKeepalived(control) => json!(control.run().map_err(|error| error.to_string())),
+            Question::Claim(action) => json!(action.run().map_err(|error| error.to_string())),
             Question::Standing => json!(Standing::of_this_host(paths)),
             Question::Description => json!(members::describe(paths)),
         };

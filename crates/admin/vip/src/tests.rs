@@ -27,7 +27,7 @@ fn try_add(cib: &mut Document, request: &Request) -> Result<Changes, admin::Erro
         quorum: QuorumRule::choose(request, existing.as_ref(), false).unwrap(),
         wanted: &wanted,
         places: wanted.addresses.iter().cloned().map(place).collect(),
-        preferred: request.prefer.clone(),
+        preferred: request.preferred(),
         saved_token: String::new(),
         has_fencing: false,
         is_unit_running: true,
@@ -58,7 +58,7 @@ fn every_option_is_read_back_and_repeating_it_changes_nothing() {
         notify: Role::ALL.map(|role| (role, format!("become {}", role.name()))).into(),
         hook_timeout: Some(Millis(90_000)),
         hook_user: Some("api".into()),
-        prefer: Some("a".into()),
+        prefer: Some("c,a,b".into()),
         prefer_delay: Some(Millis(30_000)),
         quorum: Some(QuorumRule::Majority),
         ..request("vip", &["192.0.2.10/24@eth0:w", "2001:db8::10/64"], &["http://localhost/up"])
@@ -280,4 +280,25 @@ fn with_fencing_a_new_virtual_ip_needs_quorum() {
 fn the_token_timeout_is_not_hidden_as_a_secret() {
     let step = fast::begin(None).unwrap();
     assert_eq!(step.to_string(), "pcs cluster config update totem token=150 token_coefficient=0");
+}
+
+#[test]
+fn an_update_keeps_the_override_of_a_move_unless_another_node_becomes_the_first() {
+    let with = |prefer: &str, check| Request {
+        prefer: Some(prefer.into()),
+        ..request("vip", &["192.0.2.10/24"], &[check])
+    };
+    let overridden = |cib: &Document| vip::all(cib)[0].overridden_preference().map(str::to_string);
+    let mut cib = cib::empty_cib();
+    add(&mut cib, &with("a,b", "pidof web"));
+    assert_eq!(overridden(&cib), None);
+
+    super::set_override(&mut cib, "vip", true);
+    add(&mut cib, &with("a,c,b", "pidof proxy"));
+    assert_eq!(overridden(&cib).as_deref(), Some("a"));
+    assert_eq!(Request::of(&vip::all(&cib)[0]).preferred(), ["a", "c", "b"]);
+
+    add(&mut cib, &with("b,a", "pidof proxy"));
+    assert_eq!(overridden(&cib), None);
+    assert!(with("a,a", "true").validate().unwrap_err().to_string().contains("given twice"));
 }

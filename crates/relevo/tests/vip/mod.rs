@@ -8,6 +8,7 @@ mod host_faults;
 mod members;
 mod migration;
 mod network;
+mod placement;
 mod quorum;
 mod random;
 mod setup;

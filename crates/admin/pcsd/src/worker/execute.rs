@@ -398,8 +398,11 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
         C::DisableSbd => sbd::disable(env),
         C::AddVirtualIp(mut request) => {
             name_new_nodes(env, &mut request)?;
-            let plan = vip::plan(env, &request)?;
-            vip::apply(env, &plan, vip::Detail::Brief)?;
+            let claim = vip::Claim::take(env, &request.nodes)?;
+            let outcome =
+                vip::plan(env, &request).and_then(|plan| vip::apply(env, &plan, vip::Detail::Brief));
+            claim.release(env);
+            outcome?;
             warn_of_gap(env);
             Ok(())
         }

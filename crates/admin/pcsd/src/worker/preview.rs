@@ -188,8 +188,13 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
         }
         Operation::MoveVirtualIp { id, node } => {
             let Some(leader) = leader_to_move(env, &id, node.as_deref())? else { return Ok(()) };
-            let operation = ResourceOperation::Move { node, promoted_only: false };
-            return apply(env, trial, Operation::Resource(leader, operation));
+            let mut cib = trial.cib().clone();
+            ::vip::set_override(&mut cib, &id, true);
+            resource::simulate_move(
+                env,
+                &cib,
+                &resource::MoveAutoclean { id: leader, node, ..Default::default() },
+            )?
         }
         Operation::Resource(id, ResourceOperation::Restart) => {
             let request = resource::Enable { ids: vec![id.clone()], ..Default::default() };

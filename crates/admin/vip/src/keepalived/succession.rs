@@ -75,7 +75,7 @@ impl Succession {
         };
         let own = surveys.iter().find(|(node, _)| node == holder).map_or(0, |(_, survey)| faults(survey));
         let preferred =
-            preferred.as_ref().filter(|node| *node != holder && wanted.request.prefer_delay.is_none());
+            preferred.first().filter(|node| *node != holder && wanted.request.prefer_delay.is_none());
         let better = surveys
             .iter()
             .find(|(node, survey)| faults(survey) < own || faults(survey) == 0 && preferred == Some(node));

@@ -232,10 +232,9 @@ fn without_node(form: &Values<'_>) -> Request {
     let node = form.text(NODE);
     let mut request = Request { removed_nodes: vec![form.text(REMOVED_NODE)], ..with_members(form) };
     request.nodes.retain(|member| *member != node);
-    if request.prefer == Some(node) {
-        request.prefer = None;
-        request.prefer_delay = None;
-    }
+    let mut preferred = request.preferred();
+    preferred.retain(|one| *one != node);
+    request.set_preferred(&preferred);
     request
 }
 
@@ -260,16 +259,17 @@ fn new_cluster(form: &Values<'_>) -> Request {
     }
 }
 
-/// Of several checks, the form has the first.
+/// Of several checks or preferred nodes, the form has the first.
 fn present_values(form: &Values<'_>) -> Vec<(&'static Field, String)> {
     let request = configured(form);
     let check = request.checks.first().map_or("", String::as_str);
+    let preferred = request.preferred().into_iter().next().unwrap_or_default();
     vec![
         (IP, request.addresses.join(" ")),
         (CHECK, base::hide_embedded_secrets(check, base::HIDDEN_VALUE).into_owned()),
         (SERVICE, request.service.unwrap_or_default()),
         (GATEWAY, request.gateway.unwrap_or_default()),
-        (PREFERRED_NODE, request.prefer.unwrap_or_default()),
+        (PREFERRED_NODE, preferred),
     ]
 }
 
@@ -284,13 +284,20 @@ fn with_fields(form: &Values<'_>, old: Request) -> Request {
         |new: String| base::restore_embedded_secrets(&new, old_check, base::HIDDEN_VALUE).unwrap_or(new);
     let check = form.optional(CHECK).map(restored);
 
-    Request {
+    let mut preferred = Vec::from_iter(form.optional(PREFERRED_NODE));
+    if let Some(first) = preferred.first().cloned() {
+        let earlier = old.preferred();
+        // The only preferred node is replaced. In a list, the chosen one comes first.
+        preferred.extend(earlier.iter().filter(|node| earlier.len() > 1 && **node != first).cloned());
+    }
+
+    let mut request = Request {
         addresses: form.list(IP),
         service: form.optional(SERVICE),
         checks: check.into_iter().chain(old.checks.iter().skip(1).cloned()).collect(),
         gateway: form.optional(GATEWAY),
-        prefer: form.optional(PREFERRED_NODE),
-        prefer_delay: old.prefer_delay.filter(|_| form.has(PREFERRED_NODE)),
         ..old
-    }
+    };
+    request.set_preferred(&preferred);
+    request
 }

@@ -42,6 +42,9 @@ pub const WITHOUT_QUORUM: (&str, &str) = ("requires", "nothing");
 pub const CONSTRAINT_PREFIX: &str = "relevo-";
 /// The meta attribute of a required check that tests for a role, such as primary, and so normally fails on the other nodes.
 pub const ROLE_CHECK: &str = "relevo-role-check";
+/// The score of the first preferred node after `relevo vip move` to another one. It is below the stickiness, and above the
+/// scores of the later nodes.
+pub const OVERRIDDEN_PREFERENCE: &str = "500";
 const LEGACY_CHECKS: [&str; 3] = ["link", "check", "gateway"];
 
 /// What a primitive does for a virtual IP.
@@ -228,6 +231,15 @@ impl Check<'_> {
     pub fn tests_role(&self) -> bool {
         self.is_required && self.resource.meta(ROLE_CHECK).and_then(base::parse_bool) == Some(true)
     }
+}
+
+/// A node of `--prefer`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Preference<'a> {
+    pub node: &'a str,
+    pub score: &'a str,
+    /// Only this one draws the address from a healthy holder.
+    pub is_first: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -417,15 +429,36 @@ impl<'a> VirtualIp<'a> {
             .collect()
     }
 
-    /// The node to which the address returns whenever that node is healthy, unless it has been removed from the cluster.
-    pub fn preferred_node(&self) -> Option<&'a str> {
-        let mut expressions = self.constraints().into_iter().flat_map(|one| one.element().descendants());
-        let name = expressions
-            .find(|part| part.attr("attribute") == Some("#uname") && part.attr("operation") == Some("eq"))?
-            .attr("value")?;
+    /// The nodes of `--prefer` in their order, without those that have been removed from the cluster.
+    pub fn preferences(&self) -> Vec<Preference<'a>> {
+        let read = |constraint: Constraint<'a>| {
+            let node = constraint
+                .element()
+                .descendants()
+                .find(|part| {
+                    part.attr("attribute") == Some("#uname") && part.attr("operation") == Some("eq")
+                })?
+                .attr("value")?;
+            let score = constraint.rules().next()?.attr("score").unwrap_or_default();
+            Some(Preference { node, score, is_first: constraint.id().ends_with("-prefer") })
+        };
 
         let known = nodes::names(self.cib);
-        (known.is_empty() || known.iter().any(|node| node == name)).then_some(name)
+        let mut all = Vec::from_iter(self.constraints().into_iter().filter_map(read));
+        all.retain(|one| known.is_empty() || known.iter().any(|node| node == one.node));
+        all.sort_by_key(|one| std::cmp::Reverse((one.is_first, one.score.parse::<i32>().ok())));
+        all
+    }
+
+    /// The node to which the address returns whenever that node is healthy, unless that is overridden.
+    pub fn preferred_node(&self) -> Option<&'a str> {
+        self.preferences().first().filter(|one| one.is_first).map(|first| first.node)
+    }
+
+    /// The preferred node, while `relevo vip move` keeps the address from returning to it.
+    pub fn overridden_preference(&self) -> Option<&'a str> {
+        let first = *self.preferences().first()?;
+        (first.is_first && first.score == OVERRIDDEN_PREFERENCE).then_some(first.node)
     }
 
     /// Whether it needs quorum even without dependents. [`QuorumRules`] has the rule that is in force.
