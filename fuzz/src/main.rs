@@ -41,6 +41,7 @@ const TARGETS: &[(&str, Target)] = &[
     ("rule", texts::rule),
     ("vip", texts::vip),
     ("keepalived", texts::keepalived),
+    ("definition", texts::definition),
     ("files", texts::files),
     ("http", messages::http),
 ];

@@ -112,6 +112,18 @@ pub fn vip(data: &[u8]) {
     }
 }
 
+/// The file of `relevo run`.
+pub fn definition(data: &[u8]) {
+    use vip::file::Definition;
+
+    let Some(text) = text(data) else { return };
+    let files = |_: &str| Ok(Some(vec![b'k'; 32]));
+    let Ok(definition) = Definition::parse("f", text, &files) else { return };
+
+    assert!(definition.virtual_ips.iter().all(|request| request.validate().is_ok()));
+    assert!(Definition::parse("f", &definition.text(), &files).is_ok());
+}
+
 /// keepalived.conf. The text after a form feed is the content of every included file.
 pub fn keepalived(data: &[u8]) {
     use vip::keepalived::{Host, Translation};

@@ -31,7 +31,7 @@ const LAYERS: &[&[&str]] = &[
     &["admin"],
     &["api", "tools", "procedures"],
     &["vip"],
-    &["operations"],
+    &["operations", "node"],
     &["web"],
     &["pcsd"],
     &["pcs", "crm"],

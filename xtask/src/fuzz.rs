@@ -37,6 +37,7 @@ const TARGETS: &[&str] = &[
     "rule",
     "vip",
     "keepalived",
+    "definition",
     "files",
     "http",
 ];

@@ -28,7 +28,7 @@ const LONG_TESTS: &[(&str, &[&str])] = &[
     // This is the tour, which the README runs first.
     ("relevo/cluster", &["the_tutorial_as_it_is_typed"]),
     ("relevo/integration", &["advice::"]),
-    ("relevo/vip", &["random::"]),
+    ("relevo/vip", &["random::", "any_order_of_steps"]),
     ("scheduler-tests/scheduler", &["extremes::", "oracle::", "robust::", "deliberate_bugs::"]),
     ("simulate/simulate", &["properties::"]),
 ];

@@ -92,7 +92,7 @@ impl Query {
             State::Enabled => ("is-enabled", "enabled"),
             State::Disabled => ("is-enabled", "disabled"),
         };
-        let spawn = sys::service::systemctl(&[verb]).args(services).in_foreground();
+        let spawn = sys::service::systemctl(&[&[verb], services].concat()).in_foreground();
         Query { expected, count: services.len(), child: program::start(&spawn).ok().flatten() }
     }
 

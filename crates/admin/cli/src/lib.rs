@@ -17,6 +17,7 @@ mod operation;
 mod protect;
 mod replay;
 mod revoke;
+mod run;
 mod vip;
 mod vip_members;
 mod vip_nodes;
@@ -37,6 +38,7 @@ pub const COMMANDS: &[(&str, &[Command])] = &[
         "Main commands",
         &[
             vip::COMMAND,
+            run::COMMAND,
             cluster_status::COMMAND,
             incidents::COMMAND,
             notify::COMMAND,

@@ -61,6 +61,7 @@ const PREFER_DELAY: Opt =
     Opt::single("prefer-delay", "TIME", "Return only after it has been healthy for this long");
 const HANDOVER: Opt =
     Opt::single("handover", "TIME", "After a planned move, let open connections finish for this long");
+const FILE: Opt = Opt::flag("file", "Print the file for 'relevo run' in place of commands");
 const APPLY: Opt = Opt::flag("apply", "Run the imported commands, and take over from keepalived");
 const GATEWAY: Opt = Opt::single("gateway", "ADDRESS", "Leave a node that cannot ping this address");
 const INTERFACE: Opt =
@@ -163,15 +164,15 @@ pub(crate) const COMMAND: Command = Command {
         Form {
             usage: "config",
             about: Some("Print the command that defines each virtual IP"),
-            examples: &["config"],
-            options: &[JSON],
-            run: |call| run(|context| if call.is_json() { list_json(context) } else { config(context) }),
+            examples: &["config", "config --file"],
+            options: &[JSON, FILE],
+            run: run_config,
         },
         Form {
             usage: "import FILE",
             about: Some("Translate a keepalived.conf into commands"),
             examples: &["import /etc/keepalived/keepalived.conf --nodes web1,web2"],
-            options: &[NODES, APPLY, FORCE, DRY_RUN, YES],
+            options: &[NODES, APPLY, FILE, FORCE, DRY_RUN, YES],
             run: run_import,
         },
         Form {
@@ -395,6 +396,7 @@ fn run_add(call: &Call) -> Exit {
             }
         }
         request.validate()?;
+        vip::file::require_not_followed(&context.env())?;
 
         *needs_cluster = true;
         let had_cluster = context.paths.has_cluster();
@@ -455,6 +457,9 @@ fn run_convert(call: &Call) -> Exit {
 
 fn run_import(call: &Call) -> Exit {
     let nodes = nodes(call)?;
+    if call.has(FILE) && call.has(APPLY) {
+        return Err("give either --file or --apply".into());
+    }
     run_setup(call, |context, needs_cluster| import(context, call, &nodes, needs_cluster))
 }
 
@@ -480,14 +485,28 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String], needs_cluste
             if service.preempts && service.request.prefer.is_none() {
                 context.output("# --prefer depends on the priorities in the other nodes' files; give --nodes to read them.");
             }
-            context.output(service.request.command());
+            if !call.has(FILE) {
+                context.output(service.request.command());
+            }
+        }
+        if call.has(FILE) {
+            let requests = Vec::from_iter(translation.services.iter().map(|service| service.request.clone()));
+            context.output(vip::file::of_import(&requests, &[])?);
         }
         return Ok(());
     }
+    if call.has(APPLY) {
+        vip::file::require_not_followed(&context.env())?;
+    }
 
     *needs_cluster = true;
-    let nodes = connect(context, nodes, !call.has(DRY_RUN))?;
-    let takeover = Takeover::inspect(&mut forced_env(context, call), file, &translation, &nodes)?;
+    let names = connect(context, nodes, !call.has(DRY_RUN))?;
+    let takeover = Takeover::inspect(&mut forced_env(context, call), file, &translation, &names)?;
+    if call.has(FILE) {
+        let nodes = Vec::from_iter(names.into_iter().zip(nodes.iter().cloned()));
+        context.output(vip::file::of_import(&takeover.requests, &nodes)?);
+        return Ok(());
+    }
     for request in &takeover.requests {
         context.output(if call.has(APPLY) { request.shown_command() } else { request.command() });
     }
@@ -508,6 +527,19 @@ fn remove(context: &mut Context<'_>, call: &Call) -> Outcome {
         let _ = connect(context, &[], false);
     }
     Ok(vip::remove(&mut context.env(), call.operand())?)
+}
+
+fn run_config(call: &Call) -> Exit {
+    match (call.has(FILE), call.is_json()) {
+        (true, true) => Err("give either --file or --json".into()),
+        (true, false) => run(|context| {
+            let text = vip::file::of_cluster(&mut context.env())?;
+            context.output(text);
+            Ok(())
+        }),
+        (false, true) => run(list_json),
+        (false, false) => run(config),
+    }
 }
 
 fn config(context: &mut Context<'_>) -> Outcome {

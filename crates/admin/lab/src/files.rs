@@ -13,7 +13,7 @@ const CLUSTER_UID: u32 = 189;
 const CLUSTER_GID: u32 = 189;
 
 /// Entries of /etc that are private to each host.
-const OWN_ETC: [&str; 22] = [
+const OWN_ETC: [&str; 23] = [
     ".pwd.lock",
     "gshadow-",
     "booth",
@@ -33,6 +33,7 @@ const OWN_ETC: [&str; 22] = [
     "subgid",
     "subgid-",
     "resolv.conf",
+    "relevo",
     "relevo-lab",
     SETTINGS[0],
     SETTINGS[1],

@@ -8,6 +8,8 @@ use sys::socket::{UnixAddress, unix_connect};
 
 /// Port of pcsd.
 pub const PCSD_PORT: u16 = 2224;
+/// The service that runs `relevo run`.
+pub(crate) const FROM_FILE: &str = "relevo";
 /// Connection timeout when checking whether a service is ready.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 
@@ -60,7 +62,7 @@ pub(crate) struct Service {
     pub(crate) stop_timeout: Duration,
 }
 
-const fn program(words: &'static [&'static str]) -> Program {
+pub(crate) const fn program(words: &'static [&'static str]) -> Program {
     Program { words, directory: None, environment: &[], makes: None }
 }
 
@@ -128,6 +130,17 @@ pub(crate) fn services(stack: Stack, role: Role) -> Vec<Service> {
             stop_timeout: Duration::from_secs(10),
         },
     ];
+    if !upstream_corosync {
+        all.push(Service {
+            name: FROM_FILE,
+            description: "Relevo node from /etc/relevo/relevo.toml",
+            programs: vec![program(&["relevo", "run"])],
+            requires: &[],
+            ready: Ready::Started,
+            restart_after: None,
+            stop_timeout: Duration::from_secs(30 * 60),
+        });
+    }
     if role == Role::Remote {
         all.push(Service {
             name: "pacemaker_remote",

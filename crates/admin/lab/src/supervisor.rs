@@ -230,6 +230,25 @@ impl Supervisor {
         }
     }
 
+    /// Runs a further program of a service, such as the one that reloads it, and waits until that has succeeded.
+    pub(crate) fn run_once(&self, name: &str, words: &'static [&'static str]) -> Result<(), String> {
+        let service = self.service(name).ok_or_else(|| format!("Unit {name}.service not found."))?;
+        let guard = lock(&self.spawning);
+        let pid = spawn(service, &crate::services::program(words)).map_err(|error| error.to_string())?;
+        lock(&self.state).exits.remove(&pid);
+        drop(guard);
+
+        let start = Instant::now();
+        while start.elapsed() < START_TIMEOUT {
+            match self.exit_of(pid) {
+                Some(ChildExit::Code(0)) => return Ok(()),
+                Some(exit) => return Err(format!("program exited: {}", describe(exit))),
+                None => std::thread::sleep(LOOK_INTERVAL),
+            }
+        }
+        Err("timed out waiting for the program".to_owned())
+    }
+
     /// Stops a service and those that require it, and waits until it has exited.
     pub(crate) fn stop(&self, name: &str) -> Result<(), String> {
         let _guard = self.begin_work(name);

@@ -2,6 +2,7 @@
 
 use crate::boot::SUPERVISOR_SOCKET;
 use crate::control::{self, Answer};
+use crate::services::FROM_FILE;
 use crate::supervisor::{Activity, PATH, Supervisor, describe, is_inside_host, output_file};
 use std::path::Path;
 use std::time::SystemTime;
@@ -127,6 +128,7 @@ fn act(supervisor: &Supervisor, command: &str, unit: &str) -> Answer {
         "start" => supervisor.start(unit),
         "stop" => supervisor.stop(unit),
         "try-restart" | "condrestart" if !running => Ok(()),
+        "reload" if unit == FROM_FILE => supervisor.run_once(unit, &["relevo", "run", "--reload"]),
         "reload" => {
             return Answer::fail(
                 1,

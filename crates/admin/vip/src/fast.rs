@@ -81,6 +81,18 @@ pub(super) fn begin(conf: Option<&Section>) -> Option<Step> {
     Some(Step::SetTotem { options: wanted, previous })
 }
 
+/// Gives a corosync.conf the fast timeout, or takes it away. Any other timeout of the administrator's stays.
+pub(super) fn set(conf: &mut Section, is_fast: bool) {
+    let wanted = match begin(Some(conf)) {
+        Some(Step::SetTotem { options, .. }) if is_fast => options,
+        None if !is_fast => options(DEFAULTS),
+        _ => return,
+    };
+    for (name, value) in wanted.iter() {
+        conf.ensure("totem").set(name, value);
+    }
+}
+
 /// Restores the timeout when the last fast address ends, unless the administrator has changed it since.
 pub(super) fn end(cib: &Document, conf: Option<&Section>, ending: &VirtualIp<'_>) -> Option<Step> {
     let saved = saved_by(ending)?;

@@ -11,6 +11,7 @@ mod claim;
 mod conversion;
 mod edit;
 mod fast;
+pub mod file;
 mod judge;
 pub mod keepalived;
 mod layout;

@@ -270,7 +270,7 @@ fn listed<'a>(addresses: impl Iterator<Item = (Resource<'a>, IpAddr)>) -> String
 }
 
 /// Removes one of several addresses, as `relevo vip add` with the others would, but without asking the nodes.
-fn remove_address(
+pub(super) fn remove_address(
     env: &mut Env<'_>,
     cib: &Document,
     vip: &vip::VirtualIp<'_>,
@@ -322,6 +322,9 @@ pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
     };
     if env.store.is_live() {
         require_no_maintenance(&cib)?;
+    }
+    if vip::file::governed(&cib).contains(id) {
+        crate::file::require_not_followed(env)?;
     }
 
     if let Some(vip) = vip.as_ref().filter(|vip| vip.id != name && vip.addresses().count() > 1)

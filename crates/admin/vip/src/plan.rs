@@ -95,6 +95,7 @@ impl Plan {
 /// If the request is invalid, a node does not answer or cannot serve the address, or the configuration contradicts it.
 pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
     let wanted = request.wanted()?;
+    super::file::require_not_followed(env)?;
     let site = Site::declared(env, &wanted)?;
     site.require_name(request.cluster_name.as_deref())?;
 
@@ -120,7 +121,12 @@ pub(super) struct Candidate<'a> {
     before: Document,
 }
 
-impl Candidate<'_> {
+impl<'a> Candidate<'a> {
+    /// One that is only to be judged.
+    pub fn new(wanted: Wanted<'a>, id: &str, surveys: Surveys, cib: &Document) -> Candidate<'a> {
+        Candidate { wanted, id: id.into(), preferred: Vec::new(), surveys, before: cib.clone() }
+    }
+
     /// The configured virtual IP that the request replaces.
     pub fn existing(&self) -> Option<VirtualIp<'_>> {
         vip::all(&self.before).into_iter().find(|vip| vip.id == self.id)
@@ -134,6 +140,8 @@ pub(super) struct Variant {
     pub is_conversion: bool,
     /// See [`Layout::postponed_checks`].
     pub postponed_checks: Vec<usize>,
+    /// Each required check is taken to test for a role. A host that starts alone cannot compare its results with others.
+    pub requires_roles: bool,
 }
 
 /// A caller's own steps, by their place in the plan.
@@ -178,6 +186,17 @@ impl Planner {
 
     /// Has each node that is online inspect its network and try the checks.
     pub fn survey<'a>(&self, env: &mut Env<'_>, wanted: Wanted<'a>) -> Result<Candidate<'a>, Error> {
+        self.candidate(wanted, |request| {
+            survey::ask(env, &self.site.hosts, &Question::Survey(Box::new(request.clone())))
+        })
+    }
+
+    /// Gets the surveys once the request is known to fit the cluster.
+    pub fn candidate<'a>(
+        &self,
+        wanted: Wanted<'a>,
+        surveys: impl FnOnce(&Request) -> Result<Surveys, Error>,
+    ) -> Result<Candidate<'a>, Error> {
         let request = wanted.request;
         if request.is_fast && self.site.has_fencing {
             return Err(Error::failed(PlanReport::FastWithFencing));
@@ -189,7 +208,7 @@ impl Planner {
             .collect::<Result<_, _>>()?;
         let id = identify(&self.site.cib, &wanted)?;
 
-        let surveys = survey::ask(env, &self.site.hosts, &Question::Survey(Box::new(request.clone())))?;
+        let surveys = surveys(request)?;
         Ok(Candidate { wanted, id, preferred, surveys, before: self.site.cib.clone() })
     }
 
@@ -253,7 +272,7 @@ impl Planner {
             has_fencing: self.site.has_fencing,
             quorum: QuorumRule::choose(wanted.request, existing.as_ref(), self.site.has_fencing)?,
             is_unit_running: surveys.iter().any(|(_, survey)| survey.is_unit_active),
-            role_checks: role_checks(wanted, surveys),
+            role_checks: role_checks(wanted, surveys, variant.requires_roles),
             postponed_checks: variant.postponed_checks,
             converted: existing.as_ref().filter(|_| variant.is_conversion),
         };
@@ -360,9 +379,11 @@ fn started(edits: Vec<Edit>) -> Vec<Step> {
     edits.into_iter().map(Step::Edit).chain(verification).collect()
 }
 
-fn role_checks(wanted: &Wanted<'_>, surveys: &Surveys) -> Vec<usize> {
+fn role_checks(wanted: &Wanted<'_>, surveys: &Surveys, takes_all: bool) -> Vec<usize> {
     let required = (0..wanted.checks.len()).filter(|index| wanted.checks[*index].is_required);
-    required.filter(|index| (1..surveys.len()).contains(&failures(surveys, *index).len())).collect()
+    required
+        .filter(|index| takes_all || (1..surveys.len()).contains(&failures(surveys, *index).len()))
+        .collect()
 }
 
 /// The id for a request: that of the virtual IP which has one of its addresses, the given one, or a free one.

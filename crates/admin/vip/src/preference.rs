@@ -26,7 +26,7 @@ pub(super) fn of_first(node: &str, existing: Option<&VirtualIp<'_>>, is_conversi
     }
 
     let configured = existing.preferences().first().map(|first| first.score);
-    configured.filter(|score| is_conversion && *score != LEGACY_SCORE).unwrap_or(SCORE).into()
+    configured.filter(|score| is_conversion && !["", LEGACY_SCORE].contains(score)).unwrap_or(SCORE).into()
 }
 
 /// The score of a later node.

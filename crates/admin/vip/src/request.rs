@@ -418,7 +418,7 @@ impl Request {
         collapse(&mut self.user);
     }
 
-    fn per_check_options(&self) -> [(&'static str, Vec<String>); 5] {
+    pub(super) fn per_check_options(&self) -> [(&'static str, Vec<String>); 5] {
         [
             ("interval", texts(&self.interval)),
             ("timeout", texts(&self.timeout)),

@@ -225,7 +225,7 @@ impl Survey {
             has_notify_agent: true,
             ..Survey::default()
         };
-        if let Err(problem) = survey.inspect_network(wanted) {
+        if let Err(problem) = survey.inspect_network(wanted, true) {
             survey.problems.push(problem);
         }
         if let Some(unit) = wanted.unit {
@@ -248,7 +248,16 @@ impl Survey {
         survey
     }
 
-    fn inspect_network(&mut self, wanted: &Wanted<'_>) -> Result<(), Problem> {
+    /// Only where the addresses belong. It sends nothing and runs nothing, so that a start does not wait.
+    pub fn of_places(wanted: &Wanted<'_>) -> Survey {
+        let mut survey = Survey::default();
+        if let Err(problem) = survey.inspect_network(wanted, false) {
+            survey.problems.push(problem);
+        }
+        survey
+    }
+
+    fn inspect_network(&mut self, wanted: &Wanted<'_>, asks_network: bool) -> Result<(), Problem> {
         let mut kernel = Rtnl::open()?;
         let links = kernel.links()?;
         let assigned = kernel.addresses()?;
@@ -263,9 +272,10 @@ impl Survey {
                 self.problems.push(Problem::Assigned(address.ip));
             }
             let place = Place::find(address, &links, &own);
-            let usable = place
-                .clone()
-                .and_then(|place| require_free(link_named(&links, &place.interface)?, address.ip, &assigned));
+            let usable = place.clone().and_then(|place| match asks_network {
+                true => require_free(link_named(&links, &place.interface)?, address.ip, &assigned),
+                false => Ok(()),
+            });
             self.problems.extend(usable.err());
             self.places.push(place.ok());
         }

@@ -11,8 +11,19 @@ use crate::{Finished, RunError, Spawn};
 /// The time limit for a question. It exceeds the 25 s after which `systemctl` itself gives up on the bus.
 pub const QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A call of `systemctl`, which must not send notifications in the name of the calling service.
+/// `relevo run` creates this file. The units of Corosync and Pacemaker do not start while it exists.
+pub const ONE_UNIT_MARKER: &str = "/etc/corosync/relevo-run";
+
+/// Whether `relevo.service` runs this host's node.
+pub fn is_one_unit() -> bool {
+    std::path::Path::new(ONE_UNIT_MARKER).exists()
+}
+
+/// A call of `systemctl`, which must not send notifications in the name of the calling service. Where one unit runs both
+/// Corosync and Pacemaker, their names stand for it.
 pub fn systemctl(arguments: &[&str]) -> Spawn {
+    let is_replaced = |word: &str| matches!(word, "corosync" | "pacemaker") && is_one_unit();
+    let arguments = arguments.iter().map(|word| if is_replaced(word) { "relevo" } else { word });
     Spawn::new("systemctl").args(arguments).without_env("NOTIFY_SOCKET")
 }
 

@@ -16,3 +16,5 @@ pub use section::{Attribute, Entry, InvalidValues, Section};
 
 /// The default location of the file.
 pub const PATH: &str = "/etc/corosync/corosync.conf";
+/// The section and the key in which `relevo run` records from which nodes and key it has derived the file.
+pub const RING_DIGEST: (&str, &str) = ("relevo", "ring");

@@ -11,8 +11,8 @@ use crate::wire::CsError;
 use crate::{NodeLinks, Services};
 
 /// Subtrees of the map that come from the configuration file.
-const PREFIXES: [&str; 7] =
-    ["logging.", "totem.", "nodelist.", "quorum.", "uidgid.config.", "nozzle.", "system."];
+const PREFIXES: [&str; 8] =
+    ["logging.", "totem.", "nodelist.", "quorum.", "uidgid.config.", "nozzle.", "system.", "relevo."];
 
 /// Effective values that the driver derives from them.
 const EFFECTIVE: &str = "runtime.config.";

@@ -3,6 +3,7 @@
 mod access;
 mod beside_keepalived;
 mod brief_outages;
+mod file;
 mod hooks;
 mod host_faults;
 mod members;

@@ -47,6 +47,6 @@ fn hosts_that_run_the_same_setup_at_once_get_one_cluster_that_follows_its_prefer
     assert!(!c.run("nodo1", "relevo status").1.contains("--undo"));
 
     let plan = c.ok("nodo1", &format!("{add} --dry-run"));
-    assert!(plan.contains("Remove the check test ! -e /run/sick (vip)."), "{plan}");
+    assert!(plan.contains("Remove the check test '!' -e /run/sick (vip)."), "{plan}");
     assert!(!plan.contains("has no fencing"), "{plan}");
 }

@@ -120,6 +120,9 @@ fn remove_files(paths: &Paths) -> Result<(), Error> {
     }
     let beside_cib = ["pengine", "story"].map(|name| paths.cib_dir.with_file_name(name));
     let is_default = paths.cib_dir == crate::Paths::default().cib_dir;
+    if is_default && sys::service::is_one_unit() {
+        remove(Path::new(sys::service::ONE_UNIT_MARKER));
+    }
     let in_memory = [event_log::OVERFLOW_DIRECTORY, snapshot::health::incidents::DIRECTORY];
     let in_memory = in_memory.into_iter().filter(|_| is_default).map(Into::into);
     for directory in [paths.cib_dir.clone()].into_iter().chain(beside_cib).chain(in_memory) {

@@ -200,7 +200,7 @@ impl Plan {
     }
 
     /// The file, for a plan that has passed [`Plan::check`].
-    pub(super) fn text(&self, uuid: Option<&str>) -> String {
+    pub fn text(&self, uuid: Option<&str>) -> String {
         let mut conf = Section::default();
         let totem = conf.ensure("totem");
         for (name, value) in [("version", "2"), ("cluster_name", &self.name), ("transport", &self.transport)]

@@ -55,7 +55,10 @@ reports! {
 }
 
 /// Validates a new target.
-fn check(channel: &Channel, options: &Options) -> Result<(), NotificationReport> {
+///
+/// # Errors
+/// The first value that is not valid.
+pub fn check(channel: &Channel, options: &Options) -> Result<(), NotificationReport> {
     check_stored(channel, options)?;
 
     let (url, scheme) = match channel {

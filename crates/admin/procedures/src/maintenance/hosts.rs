@@ -194,7 +194,8 @@ impl Hosts {
             "test -e {marker} || exit 0
             restore() {{ {restore}; }}
             restore || exit
-            enabled=$(for name in corosync pacemaker; do systemctl --quiet is-enabled $name && printf ' %s' $name; done)
+            if [ -e {one_unit} ]; then names=relevo; else names='corosync pacemaker'; fi
+            enabled=$(for name in $names; do systemctl --quiet is-enabled $name && printf ' %s' $name; done)
             umask 022
             printf %s {unit} \"${{enabled:+{ENABLE}$enabled}}\" '\n' >{UNIT_DIRECTORY}/{UNIT} &&
                 systemctl enable {UNIT_DIRECTORY}/{UNIT} &&
@@ -203,6 +204,7 @@ impl Hosts {
             status=$?
             if [ $status -gt 0 ] && [ $status -lt 128 ]; then restore; exit 1; fi",
             marker = self.boot_marker(),
+            one_unit = sys::service::ONE_UNIT_MARKER,
             restore = restore_script(),
             unit = quote(&self.unit(timeout_s, settle_s)),
         );

@@ -312,7 +312,10 @@ impl Daemon {
     }
 
     fn apply_config(&mut self, mut map: Map, settings: Settings, now: Instant) {
-        if let Some(problem) = self.settings.forbids(&settings) {
+        // Upstream cannot change the address of a link. `relevo run` does so only when all members have the same file.
+        let (section, key) = corosync_conf::RING_DIGEST;
+        let is_derived = map.get(&format!("{section}.{key}")).is_some();
+        if let Some(problem) = self.settings.forbids(&settings).filter(|_| !is_derived) {
             self.node.engine.apply_reload(Err(problem));
             return;
         }

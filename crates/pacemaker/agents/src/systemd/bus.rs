@@ -19,8 +19,6 @@ const JOB: &str = "org.freedesktop.systemd1.Job";
 const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 const JOBS_END: &str = "type='signal',sender='org.freedesktop.systemd1',interface='org.freedesktop.systemd1.Manager',\
     member='JobRemoved'";
-/// The unit in which Pacemaker runs.
-pub(super) const PACEMAKER_UNIT: &str = "pacemaker.service";
 /// A job that takes longer than this may have to be abandoned.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long systemd may take to tell a unit's state, and how often it is asked in case a signal was lost.
@@ -214,7 +212,7 @@ async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result
             if method == "StartUnit" && waits_for_our_end(connection, &ours).await.unwrap_or(false) {
                 connection.call_method(Some(NAME), &ours, Some(JOB), "Cancel", &()).await?;
                 let text =
-                    format!("{PACEMAKER_UNIT} is stopping, so systemd will not start {} yet", unit.name);
+                    format!("{} is stopping, so systemd will not start {} yet", pacemaker_unit(), unit.name);
                 return Ok(Outcome::because(OcfExit::UNKNOWN_ERROR, text));
             }
             continue;
@@ -233,10 +231,15 @@ async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result
     Err(zbus::Error::Failure("the system bus has closed the connection".into()))
 }
 
+/// The unit in which Pacemaker runs.
+pub(super) fn pacemaker_unit() -> &'static str {
+    if sys::service::is_one_unit() { "relevo.service" } else { "pacemaker.service" }
+}
+
 /// Whether a job is deferred until Pacemaker has stopped, while Pacemaker is waiting for this job. This deadlock arises
 /// because the drop-in orders the unit before Pacemaker, and systemd runs all stops before a start.
 async fn waits_for_our_end(connection: &Connection, job: &OwnedObjectPath) -> zbus::Result<bool> {
-    let manager = Unit::new(PACEMAKER_UNIT, "");
+    let manager = Unit::new(pacemaker_unit(), "");
     Ok(text_of(connection, job, (JOB, "State")).await? == "waiting"
         && property(connection, &manager, "ActiveState").await? == "deactivating")
 }

@@ -73,7 +73,7 @@ fn run(action: &Task, unit: &Unit) -> Outcome {
     }
 
     // While Pacemaker stops, as at a shutdown, the unit's jobs wait for it.
-    let is_pacemaker_stopping = || control::has_job(&Unit::new(bus::PACEMAKER_UNIT, RUNTIME_UNITS));
+    let is_pacemaker_stopping = || control::has_job(&Unit::new(bus::pacemaker_unit(), RUNTIME_UNITS));
     after_jobs(action, || control::has_job(unit) && !is_pacemaker_stopping(), attempt)
 }
 
@@ -280,7 +280,7 @@ impl Unit {
     fn write_drop_in(&self) -> std::io::Result<()> {
         let service = if self.name.ends_with(".service") { "\n[Service]\nRestart=no\n" } else { "" };
         let text = format!(
-            "[Unit]\nDescription=Cluster Controlled {}\nBefore=pacemaker.service pacemaker_remote.service\n{service}",
+            "[Unit]\nDescription=Cluster Controlled {}\nBefore=pacemaker.service pacemaker_remote.service relevo.service\n{service}",
             self.name
         );
         let path = self.drop_in();

@@ -78,7 +78,7 @@ impl ShutdownOrder {
     fn write(&self) -> std::io::Result<()> {
         std::fs::create_dir_all(&self.directory)?;
         std::fs::write(&self.marker, "")?;
-        std::fs::write(&self.file, "[Unit]\nBefore=pacemaker.service\n")?;
+        std::fs::write(&self.file, "[Unit]\nBefore=pacemaker.service relevo.service\n")?;
         sys::service::systemctl(&["daemon-reload"]).run(RELOAD_TIMEOUT)?;
         Ok(())
     }

@@ -3,6 +3,7 @@
 //! Each part has the meta attribute [`OWNER`]. In the legacy layout, which has no such attribute, the checks of the address
 //! `ID` are named `ID-link`, `ID-check` and `ID-gateway`.
 
+pub mod file;
 mod quorum;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -87,6 +87,11 @@ impl Tenures {
         self.own.get(resource).map(|since_ms| if self.is_interface_down { now_ms.into() } else { *since_ms })
     }
 
+    /// Since when this node has served any address.
+    pub(crate) fn earliest_start(&self, now_ms: u64) -> Option<i128> {
+        self.own.keys().filter_map(|id| self.own_start(id, now_ms)).min()
+    }
+
     /// The attribute for a message to the DC.
     pub(crate) fn describe(&self, env: &Env<'_>) -> Option<(&'static str, String)> {
         let age_ms = |id: &str| u64::try_from(i128::from(env.now_ms) - self.own_start(id, env.now_ms)?).ok();

@@ -4,11 +4,11 @@ use cib_model::status::{NodeState, ResourceHistory};
 use executor::Operation;
 use pacemaker_wire::own::cib::{Ancestors, LINEAGE};
 use pacemaker_wire::own::controller::{
-    CLUSTER_FEATURE_SET, HAS_STATE, STALLED, STANDING, UNFINISHED, UNFINISHED_MS,
+    CLUSTER_FEATURE_SET, FROM_FILE, HAS_STATE, STALLED, STANDING, UNFINISHED, UNFINISHED_MS,
 };
 use xml::{Document, Element};
 
-use super::copies::generation;
+use super::copies::{generation, is_from_file};
 use super::feature_set::{feature_set_of, newer};
 use crate::TransitionKey;
 use crate::context::{Context, Env};
@@ -107,6 +107,7 @@ impl Admission {
         let mut attributes = self.reply_attributes(offer);
         attributes.push(HAS_STATE.attribute(&self.has_state));
         attributes.push(STANDING.attribute(&cx.standing));
+        attributes.extend(is_from_file(env).then(|| FROM_FILE.attribute()));
         attributes.extend(evidence::describe(cx));
         attributes.extend(cx.tenures.describe(env));
         let route = Route { task: "join_request", to: "dc", from: "crmd", host: Some(dc) };

@@ -175,7 +175,7 @@ impl Integration {
         if from != cx.config.id
             && let Some(tuple) = body(request)
         {
-            self.copies.note(from, Claim::read(tuple, STANDING.read(request)));
+            self.copies.note(from, Claim::of_request(tuple, request, env.now_ms));
         }
         cx.peers.set_phase(from, Join::Requested);
 

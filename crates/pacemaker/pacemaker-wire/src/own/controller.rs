@@ -12,6 +12,8 @@ pub const CLUSTER_FEATURE_SET: Field<String> = Field::new("relevo_feature_set");
 pub const HAS_STATE: Field<bool> = Field::new("relevo_has_state");
 /// In a join request: the standing of the sender's copy of the CIB. In an acknowledgement: that of the DC's copy.
 pub const STANDING: Field<Standing> = Field::new("relevo_standing");
+/// Marks the join request of a node whose configuration comes from the file of `relevo run`, and has no fencing.
+pub const FROM_FILE: Flag = Flag::new("relevo_from_file", "true");
 /// In a join request or announcement: how long the node has served each address resource, in ms.
 pub const TENURES: Field<Vec<(String, u64)>> = Field::new("relevo_tenures");
 /// In a `noop`: the address resources that the recipient must announce again, because another node has had them too.
