@@ -10,6 +10,7 @@ use crate::run::{command, root, stdout};
 const TYPED_PYTHON: &[&[&str]] = &[
     &["tests/architectures/runner"],
     &["tests/live", "tests/booth"],
+    &["tests/live", "tests/connections"],
     &["tests/live", "tests/outages"],
     &["tests/live", "tests/packages"],
     &["tests/released"],

@@ -56,6 +56,8 @@ cargo xtask COMMAND
                               compare with upstream, side by side (all but scheduler need root)
   bench outages [--program PATH] [--jobs N] [--rounds N] [--help] | outages --from FILE…
                               what clients notice of a node's outage, beside keepalived (needs root; tests/outages)
+  bench connections [--program PATH] [--jobs N] [--rounds N] [--help] | connections --from FILE…
+                              what open connections see when a virtual IP moves (needs root; tests/connections)
 ";
 
 fn main() -> ExitCode {

@@ -3,12 +3,12 @@
 mod cli;
 pub mod cluster;
 mod failover;
-mod outages;
 mod page;
 mod quorum_device;
 mod remotes;
 pub mod ring;
 mod scheduler;
+mod scripted;
 mod table;
 mod vip;
 mod vip_instances;
@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 
 use crate::package::PROFILE;
 use crate::run::{command, is_root, root, take_option, target};
+use scripted::{CONNECTIONS, OUTAGES};
 use table::Table;
 
 /// The page for users, and the page with the long tables of single components.
@@ -31,10 +32,10 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
     let mut arguments = arguments.to_vec();
     let built = take_option(&mut arguments, "--program")?.map(PathBuf::from);
     if let [name, option, files @ ..] = arguments.as_slice()
-        && name == "outages"
         && option == "--from"
+        && let Some(bench) = [CONNECTIONS, OUTAGES].iter().find(|bench| bench.name == name)
     {
-        return outages::write_tables(files);
+        return bench.write_tables(files);
     }
 
     let wanted = arguments.first().map_or("all", String::as_str);
@@ -84,7 +85,11 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         eprintln!(
             "\n▸ bench outages: Relevo and keepalived on the same nodes (about 50 minutes with one job)"
         );
-        outages::run(&program, if wanted == "outages" { &arguments[1..] } else { &[] })?;
+        OUTAGES.run(&program, if wanted == "outages" { &arguments[1..] } else { &[] })?;
+    }
+    if matches!(wanted, "connections" | "all") {
+        eprintln!("\n▸ bench connections: Relevo, keepalived and upstream (about three hours with one job)");
+        CONNECTIONS.run(&program, if wanted == "connections" { &arguments[1..] } else { &[] })?;
     }
     type Bench = fn(&Path) -> Result<Table, String>;
     let all: [(&str, Bench); 4] = [
@@ -95,10 +100,13 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
     ];
     let chosen: Vec<_> = all.iter().filter(|(name, _)| wanted == "all" || wanted == *name).collect();
     if chosen.is_empty()
-        && !matches!(wanted, "scheduler" | "ring" | "outages" | "page" | "vip" | "vip-instances")
+        && !matches!(
+            wanted,
+            "scheduler" | "ring" | "connections" | "outages" | "page" | "vip" | "vip-instances"
+        )
     {
-        return Err("bench failover, cli, outages, page, quorum-device, remotes, ring, scheduler, vip, \
-                    vip-instances or all"
+        return Err("bench failover, cli, connections, outages, page, quorum-device, remotes, ring, \
+                    scheduler, vip, vip-instances or all"
             .into());
     }
     for (name, bench) in chosen {
@@ -126,7 +134,7 @@ fn install(from: &Path) -> Result<PathBuf, String> {
 }
 
 fn keep(name: &str, text: &str) -> Result<(), String> {
-    let is_long = matches!(name, "cli" | "outage-matrix" | "page" | "remotes" | "ring");
+    let is_long = matches!(name, "cli" | "connection-cost" | "outage-matrix" | "page" | "remotes" | "ring");
     let page = if is_long { COMPONENT_PAGE } else { USER_PAGE };
     table::write_section(&root().join(page), name, text).map_err(|error| format!("{page}: {error}"))
 }
