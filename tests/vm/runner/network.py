@@ -8,6 +8,8 @@ BRIDGE = "switch"
 PREFIX_LENGTH = 24
 # The runner's own address, where the power switch and the iSCSI target listen.
 BED_ADDRESS = "10.77.0.1"
+# The guests have no IPv6 address unless a scenario adds one.
+BED_IPV6_ADDRESS = "fd00:77::1/64"
 ADDRESSES = {"n1": "10.77.0.11", "n2": "10.77.0.12", "n3": "10.77.0.13", "n4": "10.77.0.14", "witness": "10.77.0.20"}
 
 FILTER = """
@@ -28,6 +30,7 @@ def create() -> None:
     # A bridge would otherwise change its MAC address when a port is added.
     run("ip", "link", "add", BRIDGE, "address", "52:54:00:77:00:01", "up", "type", "bridge")
     run("ip", "address", "add", f"{BED_ADDRESS}/{PREFIX_LENGTH}", "dev", BRIDGE)
+    run("ip", "address", "add", BED_IPV6_ADDRESS, "dev", BRIDGE, "nodad")
     run("nft", FILTER)
 
 

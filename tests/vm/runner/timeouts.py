@@ -27,11 +27,17 @@ AGENT_S = 120 * SCALE
 # Decides a fence race: the other node must have finished fencing by then.
 FENCE_DELAY_S = 30 * SCALE
 
+# Of a virtual IP. The clients' connections end by themselves well within the handover, except the idle ones.
+CHECK_INTERVAL_S = 2 * SCALE
+CHECK_TIMEOUT_S = 10 * SCALE
+HANDOVER_S = 60 * SCALE
+
 # Limits of the runner. Only a failing scenario waits this long.
 BOOT_S = 300 * SCALE
 COMMAND_S = 180 * SCALE
 SETTLE_S = 180 * SCALE
 PROTECT_S = 600 * SCALE
+ROLLING_S = 600 * SCALE
 NFS_S = 400 * SCALE
 # A node that joins is unfenced, and then probes and starts the five resources of GFS2 in sequence.
 MOUNT_S = 400 * SCALE

@@ -149,7 +149,8 @@ fn of_twin(program: &Path, artifact: &Path) -> Result<Vec<Part>, String> {
 }
 
 fn of_virtual_machines(repository: &Path) -> Result<Vec<Part>, String> {
-    const INPUTS: Inputs = Inputs::program_and(&["docs/how-to", "packaging", "tests/live", "tests/vm"]);
+    const INPUTS: Inputs =
+        Inputs::program_and(&["docs/how-to", "packaging", "tests/connections", "tests/live", "tests/vm"]);
 
     let mut parts = Vec::new();
     for module in scenarios("tests/vm/runner/scenarios", ".py")? {
