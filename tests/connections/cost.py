@@ -69,6 +69,8 @@ def percent_of_core(pair: Pair, count: int) -> float:
 
 def measure(pair: Pair) -> Outcome:
     pair.set_up(workers=NGINX_WORKERS)
+    # Connecting becomes very slow once half of the clients' ports are in use.
+    pair.as_client(lambda: Path("/proc/sys/net/ipv4/ip_local_port_range").write_text("1024 65535"))
 
     # The counts take turns, because the speed of a shared machine drifts.
     samples: dict[int, list[float]] = {count: [] for count in COUNTS}

@@ -59,12 +59,16 @@ def observe(pair: Pair) -> Observation:
     cause(pair)
     time.sleep(max(0, end - time.monotonic()))
 
+    # On an overloaded machine, the event can come so late that no request which it affects would count.
+    first_of_new = clients.first_answer.get(BACKUP)
+    check(first_of_new is None or first_of_new < end - UNFINISHED_S, "the new holder answered too late for a verdict")
+
     # A command that outlasts the watch must not give the clients more time.
     requests = [request for request in clients.requests() if request.began < end - UNFINISHED_S]
     for request in requests:
         if request.ended is not None and request.ended > end:
             request.ended = request.error = None
-    return Observation(event, requests, clients.last_answer[HOLDER], clients.first_answer.get(BACKUP))
+    return Observation(event, requests, clients.last_answer[HOLDER], first_of_new)
 
 
 def told_at(requests: list[Request]) -> list[float]:
