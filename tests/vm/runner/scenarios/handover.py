@@ -1,8 +1,9 @@
 """With `--handover`, a rolling reboot of an nginx pair under load loses no request."""
 
+import time
 from collections.abc import Sequence
 
-from connections.clients import FILES, NGINX, Clients, Kind
+from connections.clients import FILES, NGINX, Clients, Kind, Request
 from live.checks import check, wait_for, wait_until
 
 from .. import cluster
@@ -15,6 +16,7 @@ WEB_ROOT = "/srv/www"
 # A light load, because the guests may be emulated.
 PARALLEL_REQUESTS = 4
 KEEP_ALIVE_PAUSE_S = 0.2
+SHOWN_REQUESTS = 10
 
 IPV6_UNIT = """[Unit]
 After=vm-setup.service
@@ -64,7 +66,8 @@ def start_load(address: str, holder: Guest) -> Clients:
     return clients
 
 
-def check_nothing_lost(bed: Bed, address: str, clients: Clients, holder: Guest, backup: Guest) -> None:
+def finish_load(bed: Bed, address: str, clients: Clients, holder: Guest, backup: Guest) -> list[Request]:
+    """Returns the requests that were lost or hang."""
     clients.stop()
     wait_until(lambda: all(request.ended for request in clients.requests()), HANDOVER_S)
 
@@ -73,10 +76,15 @@ def check_nothing_lost(bed: Bed, address: str, clients: Clients, holder: Guest, 
     hanging = [request for request in requests if request.ended is None]
     bed.note(f"  {address}: {len(requests)} requests, {len(lost)} lost, {len(hanging)} hang")
 
+    # The clients' clock differs from that of the log.
+    offset = time.monotonic() - bed.now()
+    for request in lost[:SHOWN_REQUESTS]:
+        bed.note(f"    {request.kind} at {(request.ended or request.began) - offset:.1f} s: {request.error}")
+
     answers = clients.last_answer
     check({request.kind for request in requests} == set(Kind), f"not all kinds of clients have run at {address}")
     check(answers[holder.name] > answers.get(backup.name, 0) > 0, f"{address} has not moved twice")
-    check(not lost and not hanging, f"requests to {address} were lost or hang: {[*lost, *hanging][:10]}")
+    return lost + hanging
 
 
 def roll_under_load(bed: Bed, holder: Guest, backup: Guest, watch: str) -> None:
@@ -88,8 +96,8 @@ def roll_under_load(bed: Bed, holder: Guest, backup: Guest, watch: str) -> None:
 
     loads = {address: start_load(address, holder) for address in (IPV4, IPV6)}
     roll(bed, holder, backup)
-    for address, clients in loads.items():
-        check_nothing_lost(bed, address, clients, holder, backup)
+    harmed = [finish_load(bed, address, clients, holder, backup) for address, clients in loads.items()]
+    check(not any(harmed), "requests were lost or hang")
 
 
 def run(bed: Bed) -> None:
