@@ -20,9 +20,9 @@ pub(crate) const NETWORK_WAIT: Duration = Duration::from_secs(300);
 /// How long a preferred node waits for the address to come back from a node that has had it meanwhile. Its checks must pass
 /// for a few seconds first.
 pub(crate) const RETURN_WAIT: Duration = Duration::from_secs(10);
-/// How long a handover lasts while no other node holds the address.
+/// How long a handover lasts after the loss of the new holder, unless another node takes the address.
 const TAKEOVER_WAIT: Duration = Duration::from_secs(10);
-/// The same after the new holder has given the address up again. The cluster chooses the next one at once.
+/// The same after the new holder has given the address up again, or has failed to start it. The cluster chooses the next one at once.
 const NEXT_TAKEOVER_WAIT: Duration = Duration::from_secs(2);
 /// A handover without connections ends after this time. Until the clients have heard of the move, they may open new ones.
 const QUIET_TIME: Duration = Duration::from_millis(200);
@@ -107,7 +107,7 @@ impl Departures {
         let (due, handover) = match fate {
             Fate::Wait { limit, .. } => (now + limit, None),
             Fate::Reset => (now + SUCCESSOR_WAIT, None),
-            Fate::HandOver(handover) => (handover.until.min(now + TAKEOVER_WAIT), Some(handover)),
+            Fate::HandOver(handover) => (handover.until, Some(handover)),
         };
         self.0.insert(address, Departure { due, returns, handover });
     }
@@ -159,7 +159,7 @@ impl Departures {
                     *due = now
                 }
                 (Message::Released(address) | Message::Offer(Offer { address, .. }), Some(handover))
-                    if address == ip && is_from_taker =>
+                    if address == ip && (is_from_taker || handover.taker.is_none()) =>
                 {
                     *due = await_other_taker(now + NEXT_TAKEOVER_WAIT, handover);
                 }
@@ -271,6 +271,18 @@ mod tests {
         assert!(departures.take_due(now).is_empty());
         departures.count(now + QUIET_TIME, &HashSet::new());
         assert_eq!(departures.take_due(now + QUIET_TIME)[&VIP].totals(&HashSet::new()), (1, 1));
+    }
+
+    #[test]
+    fn a_handover_waits_for_a_slow_start_but_not_after_a_failed_one() {
+        let now = Instant::now();
+        let handover = Handover::new([192, 0, 2, 11].into(), Duration::from_secs(60), BTreeSet::new(), None);
+        let mut departures = Departures::default();
+        departures.begin(now, VIP, Fate::HandOver(handover));
+        assert!(departures.take_due(now + Duration::from_secs(50)).is_empty());
+
+        departures.handle_message(now, OWN, TAKER, &Message::Released(VIP));
+        assert_eq!(departures.next_due(), Some(now + NEXT_TAKEOVER_WAIT));
     }
 
     #[test]

@@ -280,17 +280,25 @@ impl Connections {
         Ok(())
     }
 
-    pub fn after_start(&mut self, address: IpAddr, has_succeeded: bool) {
+    /// Returns a message that must be sent.
+    pub fn after_start(&mut self, address: IpAddr, has_succeeded: bool) -> Option<Message> {
         if !has_succeeded {
-            return;
+            // The former holder must not wait for this node.
+            let is_awaited = self.handovers.0.iter().any(|it| it.address == address);
+            return (is_awaited && !self.is_handing_over(address)).then_some(Message::Released(address));
         }
 
-        if self.handovers.0.iter().any(|it| it.address == address && it.node_id == self.node) {
+        if self.is_handing_over(address) {
             stop_lingering(address);
         }
         self.holders.remove(&address);
         let forwards_to = self.forwardings.get(&address).map(|(former, _)| *former);
         self.tell(Input::Started { address, forwards_to });
+        None
+    }
+
+    fn is_handing_over(&self, address: IpAddr) -> bool {
+        self.handovers.0.iter().any(|it| it.address == address && it.node_id == self.node)
     }
 }
 

@@ -194,10 +194,13 @@ impl Daemon {
         let Some((task, address)) = self.virtual_ips.calls.remove(&call_id) else { return };
         let has_succeeded = finish.status == FinishStatus::Done && finish.rc == 0;
 
-        if task == Task::Start {
-            self.virtual_ips.connections.after_start(address, has_succeeded);
-        } else if let Some(offer) = self.virtual_ips.connections.after_stop(address, has_succeeded) {
-            self.send_if_room(encode(&offer));
+        let connections = &mut self.virtual_ips.connections;
+        let message = match task {
+            Task::Start => connections.after_start(address, has_succeeded),
+            _ => connections.after_stop(address, has_succeeded),
+        };
+        if let Some(message) = message {
+            self.send_if_room(encode(&message));
         }
     }
 }
