@@ -14,6 +14,10 @@ use crate::{Call, Exit, err, out};
 const CHECK: Opt = Opt::flag("check", "Only validate the file; this needs neither a cluster nor root");
 const RELOAD: Opt = Opt::flag("reload", "Have the running node load its file again, and fail if it refuses");
 const FORCE: Opt = Opt::flag("force", "With --reload: load the file although a test fails on this host");
+const CONTAINER: Opt = Opt::flag(
+    "container",
+    "Let the addresses expire if the node is killed; this is the default for process 1",
+);
 
 pub(crate) const COMMAND: Command = Command {
     name: "run",
@@ -22,7 +26,7 @@ pub(crate) const COMMAND: Command = Command {
         usage: "[FILE]",
         about: Some(ABOUT),
         examples: &["--check relevo.toml", "/etc/relevo/relevo.toml"],
-        options: &[CHECK, RELOAD, FORCE],
+        options: &[CHECK, RELOAD, FORCE, CONTAINER],
         run,
     }],
     notes: String::new,
@@ -44,7 +48,7 @@ fn run(call: &Call) -> Exit {
         }
         (_, true) => Ok(reload(call.has(FORCE))),
         (true, _) => Ok(check(path)),
-        _ => Ok(node::run(path)),
+        _ => Ok(node::run(path, call.has(CONTAINER))),
     }
 }
 
@@ -97,6 +101,6 @@ fn reload(is_forced: bool) -> ExitCode {
         }
     };
 
-    answer.lines.iter().for_each(|line| if answer.is_loaded { out(line) } else { err(line) });
-    if answer.is_loaded { ExitCode::OK } else { ExitCode::CONFIG }
+    answer.lines.iter().for_each(|line| if answer.is_accepted { out(line) } else { err(line) });
+    if answer.is_accepted { ExitCode::OK } else { ExitCode::CONFIG }
 }

@@ -15,6 +15,12 @@ pub(crate) fn is_common(members: &Members<'_>, digest: &str) -> bool {
     !members.is_empty() && members.values().all(|loaded| loaded.as_ref().is_some_and(agrees))
 }
 
+/// Names one comparison of the files. It changes with each start, reload and join.
+pub(crate) fn round(members: &Members<'_>) -> String {
+    let known = members.iter().filter_map(|(name, loaded)| Some((name, loaded.as_ref()?)));
+    known.map(|(name, loaded)| format!("{name}:{}:{} ", loaded.digest, loaded.load)).collect()
+}
+
 /// Whether one node is to reload Corosync: all have written this ring, and not all run it.
 pub(crate) fn needs_reload(members: &Members<'_>, ring: &str) -> bool {
     let all = || members.values().flatten();

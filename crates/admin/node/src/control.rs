@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::verdict::{self, Awaited};
 use crate::{Failure, doing};
 
 /// Only root may enter it.
@@ -29,8 +30,10 @@ pub(crate) struct Request {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Answer {
-    pub is_loaded: bool,
+    pub is_accepted: bool,
     pub lines: Vec<String>,
+    /// Unless the node is yet to start, or is to leave.
+    pub(crate) awaited: Option<Awaited>,
 }
 
 pub(crate) struct Control {
@@ -50,19 +53,26 @@ fn send(mut stream: &UnixStream, message: &impl Serialize) -> io::Result<()> {
     stream.shutdown(Shutdown::Write)
 }
 
+pub(crate) fn require_root() -> Result<(), Failure> {
+    if sys::namespace::effective_uid() == 0 {
+        return Ok(());
+    }
+    Err(Failure::Refused("Only root can run a node. To validate a file: relevo run --check FILE".into()))
+}
+
+pub(crate) fn already_running() -> Failure {
+    Failure::Refused("'relevo run' is already running on this host".into())
+}
+
 impl Control {
     pub fn open() -> Result<Control, Failure> {
-        if sys::namespace::effective_uid() != 0 {
-            return Err(Failure::Refused(
-                "Only root can run a node. To validate a file: relevo run --check FILE".into(),
-            ));
-        }
+        require_root()?;
 
         let failed = || doing(format!("Cannot use {DIRECTORY}"));
         DirBuilder::new().recursive(true).mode(0o700).create(DIRECTORY).map_err(failed())?;
         let lock = File::create(Path::new(DIRECTORY).join("lock")).map_err(failed())?;
         if lock.try_lock().is_err() {
-            return Err(Failure::Refused("'relevo run' is already running on this host".into()));
+            return Err(already_running());
         }
 
         // An earlier run may have left it.
@@ -94,12 +104,24 @@ impl AsFd for Control {
     }
 }
 
-/// Has the running node load its file again.
+/// Whether `relevo run` accepts requests. Only root can tell.
+pub fn is_running() -> bool {
+    UnixStream::connect(SOCKET).is_ok()
+}
+
+/// Has the running node load its file again. If the other nodes have the same one, this waits for the cluster's verdict.
 ///
 /// # Errors
 /// If no node runs, the user is not root, or there is no answer.
 pub fn reload(is_forced: bool) -> io::Result<Answer> {
     let stream = UnixStream::connect(SOCKET)?;
     send(&stream, &Request { is_forced })?;
-    receive(&stream, ANSWER_TIMEOUT)
+    let mut answer: Answer = receive(&stream, ANSWER_TIMEOUT)?;
+
+    if let Some(awaited) = &answer.awaited {
+        let verdict = verdict::wait(awaited);
+        answer.is_accepted = !verdict.is_refusal();
+        answer.lines.push(verdict.to_string());
+    }
+    Ok(answer)
 }

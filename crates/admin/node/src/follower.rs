@@ -25,9 +25,10 @@ use xml::Document;
 use crate::agreement::{self, Members, Trigger};
 use crate::control::{Answer, Control, Request};
 use crate::start::PEER_WAIT;
+use crate::verdict::{Awaited, REFUSAL};
 use crate::{CLIENT, Logger, Shared, daemons, host, log};
 
-/// The private node attribute with a digest and the node's [`Inspection`] for it.
+/// The private node attribute with an [`agreement::round`] and the node's [`Inspection`] for it.
 const INSPECTION: &str = "relevo-file-inspection";
 /// The pause after a change of the CIB, so that a failover has the processor, and while this node waits for others.
 const SHORT_PAUSE: Duration = Duration::from_millis(200);
@@ -50,6 +51,8 @@ pub(crate) struct Follower {
     /// See [`Loaded::load`].
     load: u64,
     trigger: Trigger,
+    /// The [`agreement::round`] to which `inspected` and `refusal` belong.
+    round: String,
     inspected: Option<Instant>,
     /// When Corosync may be reloaded, a node purged, or a refused adoption tried again.
     next_attempt: Instant,
@@ -92,6 +95,7 @@ impl Follower {
             // It only has to differ from that of an earlier start.
             load: sys::clock::monotonic_ms(),
             trigger: Trigger::default(),
+            round: String::new(),
             inspected: None,
             next_attempt: Instant::now(),
             next_adoption: Instant::now(),
@@ -159,23 +163,28 @@ impl Follower {
         let mut lines = Vec::from_iter(warnings.map(|report| format!("Warning: {report}")));
 
         let path = self.path.display();
-        let is_loaded = outcome.is_ok();
+        let is_accepted = outcome.is_ok();
+        let mut awaited = None;
         match outcome {
             Ok(definition) => {
-                lines.push(format!(
-                    "Loaded {path}. It takes effect when all online nodes have loaded the same file"
-                ));
+                lines.push(format!("Loaded {path}"));
                 self.definition = definition;
                 self.load += 1;
-                self.inspected = None;
-                self.refusal = None;
+                if self.definition.node(&self.node).is_some() {
+                    awaited = Some(Awaited { node: self.node.clone(), load: self.load.to_string() });
+                } else {
+                    lines.push(format!(
+                        "{} is not in it, and stops as soon as another node can serve",
+                        self.node
+                    ));
+                }
             }
             Err(problem) => {
                 lines.extend([problem, format!("{path} was not loaded, and nothing has changed")])
             }
         }
         lines.iter().for_each(log);
-        Answer { is_loaded, lines }
+        Answer { is_accepted, lines, awaited }
     }
 
     fn read_and_test(&self, request: &Request, reports: &mut Vec<Report>) -> Result<Definition, String> {
@@ -262,16 +271,20 @@ impl Follower {
             }
         }
 
-        if is_due {
-            if self.next_adoption <= Instant::now() {
-                self.adopt(&members, &own.digest)?;
-            }
-        } else if self.inspected.take().is_some() {
+        let round = agreement::round(&members);
+        if !is_due || round != self.round {
+            self.round = round;
+            self.inspected = None;
             self.refusal = None;
-            publish(INSPECTION, None, true)?;
+        }
+        if is_due && self.next_adoption <= Instant::now() {
+            self.adopt(&members)?;
         }
 
         let lacks_node = self.definition.nodes.iter().any(|node| !members.contains_key(node.name.as_str()));
+        if !lacks_node {
+            self.refused_packets = None;
+        }
         let hears_stranger = lacks_node && self.hears_stranger()?;
         let problem = problem.or(self.refusal.clone()).or(hears_stranger.then(|| STRANGER.into()));
         if attribute(file::PROBLEM) != problem.as_deref() {
@@ -358,14 +371,13 @@ impl Follower {
         Ok(false)
     }
 
-    fn adopt(&mut self, members: &Members<'_>, digest: &str) -> Result<(), Interruption> {
+    fn adopt(&mut self, members: &Members<'_>) -> Result<(), Interruption> {
         if self.inspected.is_none_or(|at| at.elapsed() >= LONG_PAUSE) {
             let inspection = self.definition.inspect(&Paths::default())?;
-            publish(INSPECTION, Some(&serde_json::to_string(&(digest, inspection))?), true)?;
+            publish(INSPECTION, Some(&serde_json::to_string(&(&self.round, inspection))?), true)?;
             self.inspected = Some(Instant::now());
         }
         if !self.is_first(members) {
-            self.refusal = None;
             return Ok(());
         }
 
@@ -373,7 +385,8 @@ impl Follower {
         for found in Attributes::open(CLIENT, &Place::Live)?.query(INSPECTION, None)? {
             let read =
                 serde_json::from_str::<(String, Inspection)>(found.value.as_deref().unwrap_or_default()).ok();
-            let current = read.filter(|(of, _)| of == digest && members.contains_key(found.node.as_str()));
+            let current =
+                read.filter(|(of, _)| *of == self.round && members.contains_key(found.node.as_str()));
             inspections.extend(current.map(|(_, inspection)| (found.node, inspection)));
         }
         if inspections.len() < members.len() || self.refusal.is_some() && !self.may_attempt(members) {
@@ -391,10 +404,9 @@ impl Follower {
 
         let errors = logger.errors.into_iter().chain(error.into_reports()).filter(Report::is_error);
         let reasons = Vec::from_iter(errors.map(|report| report.to_string())).join("; ");
-        self.refusal = Some(format!(
-            "The file is refused: {}",
-            base::hide_embedded_secrets(&reasons, base::HIDDEN_VALUE)
-        ));
+        let reasons = base::hide_embedded_secrets(&reasons, base::HIDDEN_VALUE);
+        self.refusal = Some(format!("The file is refused: {reasons}"));
+        publish(REFUSAL, Some(&serde_json::to_string(&(&self.round, reasons))?), true)?;
         // Each attempt that gets as far as its steps disturbs the cluster.
         self.next_attempt = Instant::now() + LONG_PAUSE * 6;
         Ok(())

@@ -2,14 +2,16 @@
 //!
 //! [`start`] finds the node's name and prepares its files. The main thread then only keeps the [`daemons`] running, so that a
 //! signal is obeyed at once. The [`follower`] thread loads the file again on request ([`control`]), and applies the rule of
-//! [`agreement`].
+//! [`agreement`]. In a [`container`], a further process comes before all of these.
 
 mod agreement;
+mod container;
 mod control;
 mod daemons;
 mod follower;
 mod host;
 mod start;
+mod verdict;
 
 use std::io;
 use std::path::Path;
@@ -18,7 +20,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use admin::{Report, Reporter, Severity};
 use base::ExitCode;
-pub use control::{Answer, reload};
+pub use control::{Answer, is_running, reload};
 use sys::EventFd;
 use sys::signal::{SIGCHLD, SIGHUP, SIGINT, SIGTERM, SignalFd};
 use vip::file::Definition;
@@ -80,10 +82,14 @@ struct Shared {
 }
 
 /// Runs this host's node until a signal ends it, or its name is gone from the file.
-pub fn run(path: &Path) -> ExitCode {
-    let Err(failure) = serve(path) else { return ExitCode::OK };
-    log(&failure);
-    if matches!(failure, Failure::Refused(_)) { ExitCode::CONFIG } else { ExitCode::ERROR }
+pub fn run(path: &Path, is_container: bool) -> ExitCode {
+    let is_first_process = is_container || std::process::id() == 1;
+    let outcome = if is_first_process { container::run(path) } else { serve(path).map(|()| ExitCode::OK) };
+
+    outcome.unwrap_or_else(|failure| {
+        log(&failure);
+        if matches!(failure, Failure::Refused(_)) { ExitCode::CONFIG } else { ExitCode::ERROR }
+    })
 }
 
 fn serve(path: &Path) -> Result<(), Failure> {

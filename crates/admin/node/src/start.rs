@@ -79,7 +79,7 @@ pub(crate) fn await_address(
         let line =
             outcome.as_ref().map_or_else(ToString::to_string, |()| format!("Loaded {}", path.display()));
         log(&line);
-        Answer { is_loaded: outcome.is_ok(), lines: vec![line] }
+        Answer { is_accepted: outcome.is_ok(), lines: vec![line], awaited: None }
     };
 
     let mut is_announced = false;

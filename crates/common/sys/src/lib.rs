@@ -19,6 +19,7 @@ pub mod console;
 pub mod env_file;
 mod exec;
 pub mod file;
+pub mod lease;
 pub mod linger;
 pub mod log;
 pub mod memory;

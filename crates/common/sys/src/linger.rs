@@ -25,9 +25,9 @@ const FRA_IIFNAME: u16 = 3;
 const FRA_PRIORITY: u16 = 6;
 const FRA_TABLE: u16 = 15;
 const FRA_IP_PROTO: u16 = 22;
-const RTA_EXPIRES: u16 = 23;
+pub(crate) const RTA_EXPIRES: u16 = 23;
 
-const REPLACE: i32 = libc::NLM_F_CREATE | libc::NLM_F_REPLACE | libc::NLM_F_ACK;
+pub(crate) const REPLACE: i32 = libc::NLM_F_CREATE | libc::NLM_F_REPLACE | libc::NLM_F_ACK;
 
 /// Lets the sockets of this address send. The kernel ends that after `time`.
 pub fn allow_sending(ip: IpAddr, time: Duration) -> Result<()> {

@@ -132,6 +132,13 @@ pub fn effective_uid() -> u32 {
     rustix::process::geteuid().as_raw()
 }
 
+/// Whether this process may change addresses and send raw packets.
+pub fn may_configure_network() -> bool {
+    use rustix::thread::{CapabilitySet, capabilities};
+    capabilities(None)
+        .is_ok_and(|sets| sets.effective.contains(CapabilitySet::NET_ADMIN | CapabilitySet::NET_RAW))
+}
+
 /// Effective group id of this process.
 pub fn effective_gid() -> u32 {
     rustix::process::getegid().as_raw()

@@ -2,6 +2,7 @@
 
 use crate::netlink::{Attributes, Message, Reply, Socket, u16_at, u32_at};
 use crate::{Errno, Result};
+use std::collections::HashMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 
@@ -67,6 +68,14 @@ pub struct Address {
     pub flags: u32,
     /// The metric of the route to its network.
     pub metric: u32,
+}
+
+impl Address {
+    /// Whether it has a lifetime, as from DHCP.
+    #[must_use]
+    pub fn is_leased(&self) -> bool {
+        self.flags & libc::IFA_F_PERMANENT == 0
+    }
 }
 
 /// How to add an address.
@@ -307,28 +316,47 @@ impl Rtnl {
 
 /// Follows changes of addresses and links.
 #[derive(Debug)]
-pub struct Watcher(Socket);
+pub struct Watcher {
+    socket: Socket,
+    /// The addresses that were reported and have not been removed, by interface and address.
+    known: HashMap<(u32, IpAddr), Address>,
+}
 
 impl Watcher {
     pub fn open() -> Result<Watcher> {
         let groups = libc::RTMGRP_LINK | libc::RTMGRP_IPV4_IFADDR | libc::RTMGRP_IPV6_IFADDR;
-        Ok(Watcher(Socket::open(libc::NETLINK_ROUTE, groups as u32)?))
+        Ok(Watcher { socket: Socket::open(libc::NETLINK_ROUTE, groups as u32)?, known: HashMap::new() })
     }
 
     /// Changes since the last call, in order; empty if there are none.
     pub fn changes(&mut self) -> Result<Vec<Change>> {
-        let replies = match self.0.receive() {
-            Ok(replies) => replies,
-            Err(Errno::NOBUFS) => return Ok(vec![Change::Lost]),
+        let mut changes = match self.socket.receive() {
+            Ok(replies) => replies.iter().filter_map(parse_change).collect(),
+            Err(Errno::NOBUFS) => vec![Change::Lost],
             Err(e) => return Err(e),
         };
-        Ok(replies.iter().filter_map(parse_change).collect())
+        changes.retain(|change| self.note(change));
+        Ok(changes)
+    }
+
+    /// Returns whether the change is news. The kernel reports each renewal of a lifetime as an addition.
+    fn note(&mut self, change: &Change) -> bool {
+        match change {
+            Change::AddressAdded(address) => {
+                return self.known.insert((address.index, address.ip), address.clone()).as_ref()
+                    != Some(address);
+            }
+            Change::AddressRemoved(address) => drop(self.known.remove(&(address.index, address.ip))),
+            Change::Lost => self.known.clear(),
+            Change::Link(_) | Change::LinkRemoved(_) => {}
+        }
+        true
     }
 }
 
 impl AsFd for Watcher {
     fn as_fd(&self) -> BorrowedFd<'_> {
-        self.0.as_fd()
+        self.socket.as_fd()
     }
 }
 

@@ -1,6 +1,7 @@
 //! The service manager: questions to it, and notifications from a process that it started (sd_notify(3)).
 
 use std::ffi::OsStr;
+use std::fs::{File, TryLockError};
 use std::io;
 use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
@@ -17,6 +18,25 @@ pub const ONE_UNIT_MARKER: &str = "/etc/corosync/relevo-run";
 /// Whether `relevo.service` runs this host's node.
 pub fn is_one_unit() -> bool {
     std::path::Path::new(ONE_UNIT_MARKER).exists()
+}
+
+/// The first process of a container locks this file. A lock cannot be left behind, unlike the file.
+const CONTAINER_MARKER: &str = "/run/container-of-relevo";
+
+/// Makes [`is_in_container`] true until the file is closed. Returns `None` if another process has done so.
+pub fn mark_container() -> io::Result<Option<File>> {
+    let file = File::create(CONTAINER_MARKER)?;
+    match file.try_lock() {
+        Ok(()) => Ok(Some(file)),
+        Err(TryLockError::WouldBlock) => Ok(None),
+        Err(TryLockError::Error(error)) => Err(error),
+    }
+}
+
+/// Whether a container runs this host's node.
+pub fn is_in_container() -> bool {
+    File::open(CONTAINER_MARKER)
+        .is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
 }
 
 /// A call of `systemctl`, which must not send notifications in the name of the calling service. Where one unit runs both

@@ -139,6 +139,13 @@ impl Departures {
         }
     }
 
+    /// Shortens all waits and handovers that would last beyond this time.
+    pub fn end_by(&mut self, deadline: Instant) {
+        for departure in self.0.values_mut() {
+            departure.due = departure.due.min(deadline);
+        }
+    }
+
     /// Call with the messages of the other nodes. `own` is the id of this one.
     pub fn handle_message(&mut self, now: Instant, own: NodeId, from: NodeId, message: &Message) {
         for (ip, Departure { due, returns, handover }) in &mut self.0 {

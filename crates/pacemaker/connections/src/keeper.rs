@@ -57,6 +57,8 @@ pub(crate) enum Input {
         dead: Vec<NodeId>,
     },
     Fenced(String),
+    /// No departure may last beyond this time.
+    Deadline(Instant),
     RoundEnded {
         began: Instant,
         tasks: Vec<Task>,
@@ -83,6 +85,7 @@ pub(crate) struct Keeper {
     has_reported: bool,
     survey_due: Instant,
     departures: Departures,
+    deadline: Option<Instant>,
     orphans: Orphans,
     is_in_round: bool,
     last_warning: Option<String>,
@@ -109,6 +112,7 @@ impl Keeper {
             has_reported: false,
             survey_due: Instant::now(),
             departures: Departures::default(),
+            deadline: None,
             orphans: Orphans::default(),
             is_in_round: false,
             last_warning: None,
@@ -136,6 +140,9 @@ impl Keeper {
 
             if self.has_work() && Instant::now() >= self.survey_due {
                 self.survey();
+            }
+            if let Some(deadline) = self.deadline {
+                self.departures.end_by(deadline);
             }
             self.end_departures();
             self.begin_round();
@@ -172,6 +179,7 @@ impl Keeper {
             }
             Input::Members { present, dead } => self.handle_members(present, &dead),
             Input::Fenced(node) => self.orphans.handle_fencing(&node),
+            Input::Deadline(deadline) => self.deadline = Some(deadline),
             Input::RoundEnded { began, tasks, outcome } => self.end_round(began, &tasks, outcome),
             Input::Finish(_) => {}
         }

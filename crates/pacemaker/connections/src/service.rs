@@ -115,6 +115,11 @@ impl Connections {
         }
     }
 
+    /// Ends the present handovers of this node, and any later ones, after this time from now.
+    pub fn end_handovers_within(&self, time: Duration) {
+        self.tell(Input::Deadline(Instant::now() + time));
+    }
+
     /// Call when a node has been switched off or rebooted.
     pub fn handle_fencing(&self, node: &str) {
         self.tell(Input::Fenced(node.into()));

@@ -21,6 +21,8 @@ use crate::events::announcements::{Announcer, now_ms};
 use crate::log::Log;
 
 const LOG_NAME: &str = "pacemaker-execd";
+/// Runtimes kill a container ten seconds after they have asked it to stop.
+const CONTAINER_HANDOVER: Duration = Duration::from_millis(4_500);
 
 pub(crate) struct VirtualIps {
     pub connections: Connections,
@@ -30,6 +32,7 @@ pub(crate) struct VirtualIps {
     calls: BTreeMap<i32, (Task, IpAddr)>,
     /// What the core has been told.
     handovers: BTreeSet<(String, IpAddr)>,
+    is_shutting_down: bool,
 }
 
 impl VirtualIps {
@@ -40,7 +43,13 @@ impl VirtualIps {
             Output::Warning(text) => log.warning(LOG_NAME, &text),
         };
         let connections = Connections::start(Node { id: identity.id, name: identity.name.clone() }, output)?;
-        Ok(VirtualIps { connections, epochs: None, calls: BTreeMap::new(), handovers: BTreeSet::new() })
+        Ok(VirtualIps {
+            connections,
+            epochs: None,
+            calls: BTreeMap::new(),
+            handovers: BTreeSet::new(),
+            is_shutting_down: false,
+        })
     }
 }
 
@@ -75,6 +84,13 @@ impl Daemon {
     pub(crate) fn follow_virtual_ips(&mut self) {
         self.follow_configured_addresses();
         let own = &mut self.virtual_ips;
+        if !own.is_shutting_down && self.pacemaker.controller().is_shutting_down() {
+            own.is_shutting_down = true;
+            if sys::service::is_in_container() {
+                own.connections.end_handovers_within(CONTAINER_HANDOVER);
+            }
+        }
+
         if let Err(error) = own.connections.review() {
             self.log.warning(
                 LOG_NAME,

@@ -1,5 +1,6 @@
 //! What the two ends of an open connection see when a virtual IP moves. The test itself owns their sockets.
 
+mod container;
 mod crashes;
 mod handover;
 mod resets;

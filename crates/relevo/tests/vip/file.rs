@@ -112,8 +112,17 @@ fn a_change_takes_effect_when_all_hosts_have_loaded_it() {
     c.refused("relevo run --reload", "already answers for 172.31.0.1");
 
     let unserved = Files { more: "require = \"false\"", ..old.clone() };
-    pair.iter().for_each(|host| unserved.reload(&c, host));
+    unserved.reload(&c, "nodo2");
+    unserved.write(&c, "nodo1");
+    c.refused("relevo run --reload", "No node could serve web");
     await_status(&c, "nodo2", "No node could serve web");
+
+    let mistyped = Files { addresses: vec!["172.13.0.100"], ..old.clone() };
+    for host in pair {
+        mistyped.write(&c, host);
+        c.run(host, "relevo run --reload --force");
+    }
+    await_status(&c, "nodo2", "network of 172.13.0.100");
 
     let new = Files { addresses: vec![IP, SECOND], ..old.clone() };
     old.reload(&c, "nodo2");
@@ -121,6 +130,7 @@ fn a_change_takes_effect_when_all_hosts_have_loaded_it() {
     await_status(&c, "nodo2", "The file on nodo1 is not");
     assert_eq!(holders(&c, SECOND), [""; 0]);
     new.reload(&c, "nodo2");
+    assert_eq!(holders(&c, SECOND), ["nodo2"], "the last reload waits for the change");
     await_agreement(&c, pair, &new);
     assert_eq!(calls(&c, "web"), before, "an address that stays is not interrupted");
 

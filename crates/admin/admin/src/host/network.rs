@@ -19,8 +19,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const SSH_PORT: u16 = 22;
 /// The most peers that one question may name; further ones are ignored.
 const MAX_PEERS: usize = 256;
-/// `IFA_F_PERMANENT`: the address has no lifetime.
-const PERMANENT: u32 = 0x80;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Question {
@@ -58,11 +56,7 @@ impl Network {
             ssh_address: ssh_address(),
             sources: peers.iter().map(|peer| source_address(*peer)).collect(),
             addresses: own.iter().map(|address| address.ip).collect(),
-            leased: own
-                .iter()
-                .filter(|address| address.flags & PERMANENT == 0)
-                .map(|address| address.ip)
-                .collect(),
+            leased: own.iter().filter(|address| address.is_leased()).map(|address| address.ip).collect(),
             has_probe_failed: question.probe.is_some_and(|ip| !reaches_pcsd(ip)),
             firewall: firewall::commands(peers)?,
         })

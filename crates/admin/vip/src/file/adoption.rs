@@ -177,7 +177,7 @@ impl Definition {
     /// Puts the definition in force in the running cluster.
     ///
     /// # Errors
-    /// If that would end the service of an address that the definition has, take another host's address, or contradict the
+    /// If that would end the service of a virtual IP that the definition has, take another host's address, or contradict the
     /// configuration; nothing is changed then. Also if a step fails.
     pub fn adopt(&self, env: &mut Env<'_>, inspections: &Inspections) -> Result<(), Error> {
         let cib = env.load()?;
@@ -192,9 +192,11 @@ impl Definition {
         let state = State::of(cib);
         let all = vip::all(cib);
         let held = configured_addresses(cib);
-        let served =
-            all.iter().flat_map(|vip| vip.addresses()).filter(|(one, _)| !state.working(one.id()).is_empty());
-        let served = Vec::from_iter(served.map(|(_, ip)| ip));
+        let mut served = Vec::new();
+        for vip in &all {
+            let working = vip.addresses().filter(|(one, _)| !state.working(one.id()).is_empty());
+            served.extend(working.map(|(_, ip)| (vip.id, ip)));
+        }
 
         let mut issues = Reports::default();
         for (index, wanted) in self.wanted()?.iter().enumerate() {
@@ -209,10 +211,15 @@ impl Definition {
                 }
             }
 
-            let is_served = wanted.addresses.iter().any(|address| served.contains(&address.ip));
+            // A table whose address is mistyped has only its id in common with the one in service.
+            let id = id_of(wanted.request);
+            let has = |ip: &IpAddr| wanted.addresses.iter().any(|address| address.ip == *ip);
+            let is_served = served.iter().any(|(of, ip)| *of == id || has(ip));
             if let Some(problem) = common_obstacle(wanted, &surveys).filter(|_| is_served) {
-                let id = id_of(wanted.request).into();
-                issues.push(Report::new(AdoptionReport::Unserved { id, problem: problem.to_string() }));
+                issues.push(Report::new(AdoptionReport::Unserved {
+                    id: id.into(),
+                    problem: problem.to_string(),
+                }));
             }
         }
         Ok(issues)

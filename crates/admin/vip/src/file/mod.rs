@@ -23,6 +23,7 @@ use admin::{Env, Error, reports};
 pub use adoption::Inspection;
 pub use key::Key;
 pub use print::{of_cluster, of_import};
+use reader::Fault;
 pub use ring::ring_of;
 use sha2::{Digest, Sha256};
 
@@ -38,7 +39,7 @@ reports! {
         Unreadable { path: String, reason: String } = Other("Cannot read {path}: {reason}"),
         Invalid { path: String, line: usize, problem: String } = Other("{path}:{line}: {problem}"),
         Followed = Other(
-            "This cluster follows a file, normally {PATH}. Change that on each host, and run 'systemctl reload relevo' there"
+            "This cluster follows a file, normally {PATH}. Change that on each host, and run 'relevo run --reload' there"
         ),
     }
 }
@@ -72,6 +73,11 @@ fn derived_id(name: &str) -> u32 {
     DERIVED_IDS.start + number % (DERIVED_IDS.end - DERIVED_IDS.start)
 }
 
+fn invalid(path: &str, contents: &[u8], fault: Fault) -> Error {
+    let line = 1 + contents.iter().take(fault.offset).filter(|byte| **byte == b'\n').count();
+    Error::failed(FileReport::Invalid { path: path.into(), line, problem: fault.problem })
+}
+
 impl Definition {
     /// # Errors
     /// If the file, or one that it names, cannot be read or is invalid.
@@ -98,25 +104,26 @@ impl Definition {
     }
 
     fn read_with(path: &Path, files: Files<'_>) -> Result<Definition, Error> {
-        let text = admin::files::read_text(path).map_err(|error| {
-            Error::failed(FileReport::Unreadable {
-                path: path.display().to_string(),
-                reason: error.to_string(),
-            })
+        let name = path.display().to_string();
+        let bytes = sys::file::read_input(path).map_err(|error| {
+            Error::failed(FileReport::Unreadable { path: name.clone(), reason: error.to_string() })
         })?;
+        let text = str::from_utf8(&bytes).map_err(|error| {
+            invalid(
+                &name,
+                &bytes,
+                Fault::at(error.valid_up_to(), "this is not UTF-8; save the file in that encoding"),
+            )
+        })?;
+
         let directory = path.parent().unwrap_or(Path::new(""));
-        Definition::parse(&path.display().to_string(), &text, &|named| {
-            files(&directory.join(named).to_string_lossy())
-        })
+        Definition::parse(&name, text, &|named| files(&directory.join(named).to_string_lossy()))
     }
 
     /// # Errors
     /// The first fault, with its line.
     pub fn parse(path: &str, text: &str, files: Files<'_>) -> Result<Definition, Error> {
-        parse::definition(text, files).map_err(|fault| {
-            let line = 1 + text.bytes().take(fault.offset).filter(|byte| *byte == b'\n').count();
-            Error::failed(FileReport::Invalid { path: path.into(), line, problem: fault.problem })
-        })
+        parse::definition(text, files).map_err(|fault| invalid(path, text.as_bytes(), fault))
     }
 
     pub fn node(&self, name: &str) -> Option<&Node> {

@@ -51,8 +51,7 @@ const KINDS: [(&str, &[&str]); 4] = [
 const TARGET_KEYS: [&str; 3] = ["rate-limit", "critical-only", "report"];
 
 pub(super) fn definition(text: &str, files: Files<'_>) -> Read<Definition> {
-    let document = DeTable::parse(text)
-        .map_err(|error| Fault::at(error.span().map_or(0, |span| span.start), error.message()))?;
+    let document = DeTable::parse(text).map_err(|error| syntax_fault(text, &error))?;
     let top = Table::new(document.get_ref(), files);
     top.require_known(&["name", "key-file", "nodes", "vip", "notify"])?;
 
@@ -79,6 +78,14 @@ pub(super) fn definition(text: &str, files: Files<'_>) -> Read<Definition> {
         definition.key = Key::of_secret(&secret).map_err(|problem| path.fault(problem))?;
     }
     Ok(definition)
+}
+
+/// The parser takes an address or a time without quotes for a malformed number.
+fn syntax_fault(text: &str, error: &toml::de::Error) -> Fault {
+    let offset = error.span().map_or(0, |span| span.start);
+    let before = text.get(..offset).and_then(|before| before.rsplit('\n').next()).unwrap_or_default();
+    let advice = if before.contains('=') { "; addresses, times and other text need quotes" } else { "" };
+    Fault::at(offset, format!("{}{advice}", error.message()))
 }
 
 fn entries<'a>(top: Table<'a>, key: &str) -> Read<Vec<Value<'a>>> {
@@ -262,7 +269,11 @@ fn preferred(value: Value<'_>, definition: &Definition) -> Read<Vec<String>> {
     let Some(unknown) = nodes.iter().find(|name| definition.node(name).is_none()) else { return Ok(nodes) };
 
     let near = base::nearest(unknown, definition.nodes.iter().map(|node| node.name.as_str()));
-    let advice = near.map(|near| format!("; did you mean '{near}'?")).unwrap_or_default();
+    let advice = match near {
+        _ if unknown.contains(',') => "; write several nodes as a list, such as [\"lb1\", \"lb2\"]".into(),
+        Some(near) => format!("; did you mean '{near}'?"),
+        None => String::new(),
+    };
     Err(value.fault(format!("{unknown:?} is not in [nodes]{advice}")))
 }
 

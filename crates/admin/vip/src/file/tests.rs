@@ -176,3 +176,14 @@ fn a_later_file_removes_only_what_an_earlier_one_has_named() {
     assert!(Resource::find(&cib, "own").is_some() && !vip::file::has_all_resources(&cib));
     assert_eq!(vip::file::in_force(&cib), Some(&*last.digest()));
 }
+
+#[test]
+fn common_slips_of_syntax_get_their_remedy() {
+    for (tables, advice) in [
+        ("lb3 = 192.0.2.13", "need quotes"),
+        ("[vip.web]\naddresses = \"192.0.2.10\"\nprefer = \"lb1,lb2\"", "as a list"),
+    ] {
+        let error = parse(&format!("{HEAD}{tables}")).unwrap_err();
+        assert!(error.contains(advice), "{error}");
+    }
+}

@@ -8,6 +8,7 @@ mod config;
 mod conflict;
 mod describe;
 mod echo;
+pub mod lease;
 mod packaged;
 mod place;
 
@@ -258,6 +259,15 @@ fn served(kernel: &mut Rtnl, config: &Config, place: &Place) -> Result<Option<Ad
     Ok(addresses.into_iter().find(is_ours))
 }
 
+/// Returns whether the address is [`served`], and then takes its [`lease`].
+fn keep_served(kernel: &mut Rtnl, config: &Config, place: &Place) -> Result<bool, Outcome> {
+    let Some(address) = served(kernel, config, place)? else { return Ok(false) };
+    lease::take(kernel, &address, !config.no_prefix_route).map_err(|error| {
+        Outcome::because(OcfExit::UNKNOWN_ERROR, format!("cannot give {} a lifetime: {error}", config.ip))
+    })?;
+    Ok(true)
+}
+
 /// `interval_ms` is the operation's interval. It is 0 for a probe, which checks whether the resource is running at all.
 fn monitor(kernel: &mut Rtnl, config: &Config, interval_ms: Option<u64>) -> Result<Outcome, Outcome> {
     let is_probe = interval_ms == Some(0);
@@ -270,7 +280,7 @@ fn monitor(kernel: &mut Rtnl, config: &Config, interval_ms: Option<u64>) -> Resu
         }
         Err(unplaced) => return Err(unplaced.outcome(false)),
     };
-    if served(kernel, config, &place)?.is_none() {
+    if !keep_served(kernel, config, &place)? {
         return Ok(Outcome::of(OcfExit::NOT_RUNNING));
     }
     if config.refresh_count > 0 && !config.ip.is_ipv6() {
@@ -285,6 +295,7 @@ fn stop(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
         // The interface may have lost its routes or its name, but not the address.
         _ => place::forlorn(kernel, config)?,
     };
+    lease::release(config.ip);
     if let Some(address) = ours {
         match delete_alone(kernel, &address) {
             // The address may already have been removed by another process.
@@ -329,7 +340,7 @@ fn placed(kernel: &mut Rtnl, config: &Config) -> Result<(Place, Option<String>),
 fn start(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     let (place, label) = placed(kernel, config)?;
     let Place { link, prefix, .. } = &place;
-    if served(kernel, config, &place)?.is_some() {
+    if keep_served(kernel, config, &place)? {
         return Ok(Outcome::of(OcfExit::OK));
     }
     let options = AddressOptions {
@@ -337,13 +348,17 @@ fn start(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
         label,
         flags: if config.ip.is_ipv6() && config.no_dad { NODAD } else { 0 },
         preferred_s: config.preferred_s,
-        no_prefix_route: config.no_prefix_route,
+        // A leased IPv6 address gets a route of its own.
+        no_prefix_route: config.no_prefix_route || config.ip.is_ipv6() && sys::service::is_in_container(),
     };
     if let Err(error) = kernel.add_address(link.index, config.ip, *prefix, &options) {
         return Err(failed(&format!("cannot add {}/{prefix} to {}", config.ip, link.name))(error));
     }
     if !link.is_up() {
         kernel.set_up(link.index, true).map_err(failed(&format!("cannot bring up {}", link.name)))?;
+    }
+    if sys::service::is_in_container() {
+        keep_served(kernel, config, &place)?;
     }
     if config.ip.is_ipv6() && !config.no_dad && !link.is_loopback() {
         wait_until_usable(kernel, config, &place)?;
