@@ -1,7 +1,8 @@
 //! The one rule between files: the cluster adopts a definition when all its members have loaded the same one.
 //!
-//! The nodes and the key are compared whenever anything changes, so that hosts with the same file always meet. The rest is
-//! compared only after a start, a reload or a join: the loss of a node must not put another file in force during the failover.
+//! The nodes are compared whenever anything changes, and the key also when packets are refused, so that hosts with the same file
+//! always meet. The rest is compared only after a start, a reload or a join: the loss of a node must not put another file in force
+//! during the failover.
 
 use std::collections::BTreeMap;
 
@@ -19,6 +20,11 @@ pub(crate) fn is_common(members: &Members<'_>, digest: &str) -> bool {
 pub(crate) fn round(members: &Members<'_>) -> String {
     let known = members.iter().filter_map(|(name, loaded)| Some((name, loaded.as_ref()?)));
     known.map(|(name, loaded)| format!("{name}:{}:{} ", loaded.digest, loaded.load)).collect()
+}
+
+/// Whether any member has this ring in its corosync.conf.
+pub(crate) fn has_written(members: &Members<'_>, ring: &str) -> bool {
+    members.values().flatten().any(|loaded| loaded.written_ring == ring)
 }
 
 /// Whether one node is to reload Corosync: all have written this ring, and not all run it.

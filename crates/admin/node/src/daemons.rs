@@ -1,6 +1,7 @@
 //! Corosync and Pacemaker as children of this process.
 
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
@@ -15,6 +16,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// After more crashes than this, each within [`STABLE_AFTER`] of the one before, the node stops.
 const CRASHES_MAX: u32 = 10;
 const STABLE_AFTER: Duration = Duration::from_secs(60);
+/// Without this file of the package `pacemaker`, a log file would grow for ever.
+const LOG_ROTATION: &str = "/etc/logrotate.d/pacemaker";
+const LOG_SETTING: &str = "PCMK_logfile";
 
 #[derive(Default)]
 pub(crate) struct Daemons {
@@ -88,6 +92,9 @@ impl Daemons {
         let mut command = command("pacemakerd");
         if !has_journal() {
             command.arg("--verbose");
+        }
+        if !Path::new(LOG_ROTATION).exists() && std::env::var_os(LOG_SETTING).is_none() {
+            command.env(LOG_SETTING, "none");
         }
         self.pacemaker = Some(command.spawn().map_err(doing("Cannot start Pacemaker"))?);
         Ok(())

@@ -200,12 +200,18 @@ impl Follower {
             return Err(NODES_REFUSED.into());
         }
 
-        // A node that is to leave will serve nothing of this file.
-        let Some(own) = new.node(&self.node) else { return Ok(new) };
+        let local = host::addresses().map_err(|error| error.to_string())?;
+        let Some(own) = new.node(&self.node) else {
+            let renamed = new.nodes.iter().find(|node| node.addresses.iter().any(|ip| local.contains(ip)));
+            if let Some(renamed) = renamed {
+                return Err(format!("Only a restart changes the name of {} to {}", self.node, renamed.name));
+            }
+            // A node that is to leave will serve nothing of this file.
+            return Ok(new);
+        };
         if !own.is_in(&conf) {
             return Err(format!("Only a restart changes the id of {}", own.name));
         }
-        let local = host::addresses().map_err(|error| error.to_string())?;
         let is_in_use = |ip: &std::net::IpAddr| {
             conf.nodes().flat_map(|node| node.addresses()).any(|(_, text)| text.parse() == Ok(*ip))
         };
@@ -259,15 +265,26 @@ impl Follower {
 
         let members = file::members(cib);
         let is_due = self.trigger.is_due(&members, &own.digest, file::in_force(cib));
+        let lacks_node = self.definition.nodes.iter().any(|node| !members.contains_key(node.name.as_str()));
+        if !lacks_node {
+            self.refused_packets = None;
+        }
+        let hears_stranger = lacks_node && self.hears_stranger()?;
+
         let mut problem = None;
         let mut is_waiting = is_due;
         if own.is_leaving {
             problem = self.leave(cib, &members)?;
         } else if agreement::is_common(&members, &own.digest) {
-            if has_only_addresses(cib) || self.definition.has_nodes_of(&conf) {
-                is_waiting |= !self.change_ring(cib, &members, &conf)?;
-            } else {
+            let has_same_nodes = self.definition.has_nodes_of(&conf);
+            // A node that was lost during a change of the key may return with the earlier one.
+            let keeps_key = has_same_nodes && lacks_node && !is_due && !hears_stranger;
+            let has_begun = agreement::has_written(&members, &self.definition.ring());
+
+            if !has_same_nodes && !has_only_addresses(cib) {
                 problem = Some(NODES_REFUSED.into());
+            } else if has_begun || !keeps_key {
+                is_waiting |= !self.change_ring(cib, &members, &conf)?;
             }
         }
 
@@ -281,11 +298,6 @@ impl Follower {
             self.adopt(&members)?;
         }
 
-        let lacks_node = self.definition.nodes.iter().any(|node| !members.contains_key(node.name.as_str()));
-        if !lacks_node {
-            self.refused_packets = None;
-        }
-        let hears_stranger = lacks_node && self.hears_stranger()?;
         let problem = problem.or(self.refusal.clone()).or(hears_stranger.then(|| STRANGER.into()));
         if attribute(file::PROBLEM) != problem.as_deref() {
             publish(file::PROBLEM, problem.as_deref(), false)?;

@@ -17,8 +17,7 @@ use xml::Document;
 use crate::{Failure, control, doing, log};
 
 /// The packages of Corosync and Pacemaker, which would create these, need not be installed.
-const DIRECTORIES: [&str; 4] =
-    ["/etc/corosync", "/var/lib/corosync", "/var/log/corosync", "/var/lib/pacemaker"];
+const DIRECTORIES: [&str; 3] = ["/etc/corosync", "/var/lib/corosync", "/var/lib/pacemaker"];
 const MARKER_TEXT: &str = "While this file exists, relevo.service runs the node in place of corosync.service and pacemaker.service.\n";
 
 pub(crate) fn addresses() -> Result<Vec<IpAddr>, Failure> {

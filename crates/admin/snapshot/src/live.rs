@@ -87,6 +87,11 @@ pub fn snapshot(overview: &Overview) -> Result<Snapshot, scheduler::Error> {
 
 fn starts_at_boot() -> Option<bool> {
     static KNOWN: Mutex<Option<(Instant, bool)>> = Mutex::new(None);
+    // The node starts with its container, whose own start is the runtime's business.
+    if sys::service::is_in_container() {
+        return Some(true);
+    }
+
     let known = *KNOWN.lock().ok()?;
     if let Some((_, starts)) = known.filter(|(at, _)| at.elapsed() < BOOT_CACHE_TIME) {
         return Some(starts);

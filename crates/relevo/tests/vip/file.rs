@@ -190,6 +190,31 @@ fn reloads_change_the_nodes_and_the_key_without_a_split() {
 }
 
 #[test]
+fn hosts_meet_after_a_loss_during_a_change_of_the_key() {
+    let Some(c) = machines("file-key", 2) else { return };
+    let pair = &HOSTS[..2];
+    let old = Files::of_pair();
+    pair.iter().for_each(|host| old.start(&c, host));
+    await_agreement(&c, pair, &old);
+
+    let new = Files { key: 2, ..old };
+    new.reload(&c, "nodo1");
+    c.ok("nodo2", "ip route add blackhole 172.31.0.11/32");
+    await_status(&c, "nodo1", "nodo2 is offline");
+    await_status(&c, "nodo2", "nodo1 is offline");
+    c.ok("nodo2", "ip route del blackhole 172.31.0.11/32");
+    await_status(&c, "nodo2", "The file on nodo1 is not");
+    until(&c, "the address has one holder", |c| holders(c, IP).len() == 1);
+
+    c.ok("nodo2", &format!("sed -i s/nodo2/other/ {FILE}"));
+    assert!(c.run("nodo2", "relevo run --reload").1.contains("Only a restart changes the name"));
+
+    c.ok("nodo2", "systemctl stop relevo && rm -rf /etc/corosync/* /var/lib/corosync/* /var/lib/pacemaker/*");
+    new.start(&c, "nodo2");
+    await_agreement(&c, pair, &new);
+}
+
+#[test]
 fn a_cluster_changes_over_to_the_file_and_back() {
     let Some(c) = machines("file-over", 2) else { return };
     let pair = &HOSTS[..2];

@@ -131,7 +131,8 @@ impl Check {
 fn run(call: &Call) -> i32 {
     let (cib, is_live) = if call.has(RESOURCES) { (None, false) } else { cluster::cib() };
     let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
-    let is_corosync_only = cib.is_none() && has_only_corosync();
+    let is_minimal = sys::service::is_one_unit() && !is_installed("pacemakerd");
+    let is_corosync_only = cib.is_none() && !is_minimal && has_only_corosync();
     let mut warnings =
         cib.as_ref().map(|cib| procedures::maintenance::enabled_units(cib, &here())).unwrap_or_default();
     warnings.extend(cib.iter().flat_map(cluster::untied_primaries));
@@ -143,6 +144,7 @@ fn run(call: &Call) -> i32 {
             findings
         }
         false if snapshot::live::is_remote_host() => remote_host(is_live),
+        false if is_minimal => minimal_host(is_live),
         false if is_corosync_only => corosync_host(),
         false => machine(cib.as_ref(), &silenced, call),
     };
@@ -166,7 +168,7 @@ fn run(call: &Call) -> i32 {
         return print_json(findings, hazards(sbd), warnings, own_sbd.flatten(), timeouts.as_ref());
     }
     let is_for_cluster = !call.has(LOCAL) && !call.has(RESOURCES) && !is_corosync_only;
-    if is_for_cluster && !call.has(NO_PCS) {
+    if is_for_cluster && !call.has(NO_PCS) && !is_minimal {
         findings.extend(others::look(&silenced, &mut sbd, &mut warnings));
     }
     findings.extend(hazards(sbd));
@@ -257,6 +259,19 @@ fn expiring_certificates() -> impl Iterator<Item = Check> {
 /// Whether Corosync is configured and Pacemaker is not installed, as on Proxmox VE.
 fn has_only_corosync() -> bool {
     !corosync_conf::is_absent(CONFIGURATION) && !is_installed("pacemakerd")
+}
+
+fn minimal_host(is_running: bool) -> Vec<Check> {
+    let mut findings = vec![passed("only the package relevo is installed, which suffices for a file")];
+    findings.extend(configuration());
+    findings.push(check(
+        is_running,
+        "the node is running",
+        "the node is not running",
+        "systemctl start relevo",
+    ));
+    findings.extend(network());
+    findings
 }
 
 fn corosync_host() -> Vec<Check> {

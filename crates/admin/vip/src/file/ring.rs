@@ -68,9 +68,15 @@ impl Definition {
     }
 }
 
-/// What `relevo vip add` writes for a new cluster, without its nodes.
+/// What `relevo vip add` writes for a new cluster, without its nodes. It has no log file, which only the package `corosync`
+/// would rotate.
 fn new_conf() -> Section {
     let crypto = pairs(&[("cipher", "aes256"), ("hash", "sha256")]);
     let plan = Plan { crypto, is_for_virtual_ips: true, ..Plan::default() };
-    Section::parse_lossy(&plan.text(None))
+    let mut conf = Section::parse_lossy(&plan.text(None));
+
+    let logging = conf.ensure("logging");
+    logging.set("to_logfile", "no");
+    logging.set("logfile", "");
+    conf
 }
