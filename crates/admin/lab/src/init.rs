@@ -60,7 +60,12 @@ fn say_ready() -> Result<()> {
 }
 
 fn start_enabled(supervisor: &Supervisor) {
-    let enabled = Supervisor::enabled();
+    let mut enabled = Supervisor::enabled();
+    // The units of the packages have this condition.
+    if sys::service::is_one_unit() {
+        enabled.retain(|name| !matches!(name.as_str(), "corosync" | "pacemaker"));
+    }
+
     for service in supervisor.services() {
         if enabled.contains(service.name)
             && let Err(reason) = supervisor.start(service.name)

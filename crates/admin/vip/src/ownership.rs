@@ -1,8 +1,8 @@
 //! Which resources belong to one virtual IP alone, and so may be changed or deleted with it.
 
-use cib_model::constraint;
 use cib_model::resource::Resource;
-use cib_model::vip::{self, OWNER, Part};
+use cib_model::vip::{self, CONSTRAINT_PREFIX, OWNER, Part};
+use cib_model::{constraint, nvset};
 use xml::Document;
 
 /// The parts of a virtual IP that nothing else needs, including those left over after its address was deleted.
@@ -33,4 +33,18 @@ pub(super) fn exclusive_parts<'a>(cib: &'a Document, id: &str) -> Vec<Resource<'
         }
     };
     Resource::all(cib).filter(is_exclusive).collect()
+}
+
+/// Gives a virtual IP another id. Its resources keep theirs, because a new id would restart them.
+pub(super) fn rename(cib: &mut Document, from: &str, to: &str) {
+    let parts = Resource::all(cib).filter(|one| Part::of(*one).is_some() && one.meta(OWNER) == Some(from));
+    for part in Vec::from_iter(parts.map(|one| one.element().id())) {
+        nvset::set_meta(cib, part, OWNER, to);
+    }
+
+    // It records a move by hand. The planner replaces the other constraints.
+    let preference = constraint::all(cib).find(|one| one.id() == format!("{CONSTRAINT_PREFIX}{from}-prefer"));
+    if let Some(node) = preference.map(|one| one.node()) {
+        cib.set_attr(node, "id", &format!("{CONSTRAINT_PREFIX}{to}-prefer"));
+    }
 }

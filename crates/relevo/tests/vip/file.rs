@@ -215,6 +215,44 @@ fn hosts_meet_after_a_loss_during_a_change_of_the_key() {
 }
 
 #[test]
+fn a_renamed_table_keeps_its_address_and_its_move() {
+    let Some(c) = machines("file-rename", 2) else { return };
+    let pair = &HOSTS[..2];
+    let files = Files { more: "check = \"test ! -e /run/sick\"\nprefer = \"nodo1\"", ..Files::of_pair() };
+    pair.iter().for_each(|host| files.start(&c, host));
+    await_agreement(&c, pair, &files);
+    c.until("the address has moved", |c| c.run("nodo1", "relevo vip move web nodo2").0 == 0);
+
+    let before = calls(&c, "web");
+    for host in pair {
+        c.ok(host, &format!("sed -i s/vip.web/vip.www/ {FILE} && relevo run --reload"));
+    }
+    await_agreement(&c, pair, &files);
+    assert!(c.ok("nodo1", "relevo vip").contains("(www) is on nodo2"));
+    assert_eq!(calls(&c, "web"), before);
+
+    c.ok("nodo2", "touch /run/sick");
+    until(&c, "the address fails over", |c| holders(c, IP) == ["nodo1"]);
+}
+
+#[test]
+fn a_host_that_was_removed_while_it_was_down_leaves_the_failover_to_the_others() {
+    let Some(c) = machines("file-removed", 3) else { return };
+    let trio = Files { nodes: [11, 12, 13], more: "prefer = \"nodo1\"", ..Files::of_pair() };
+    let pair = Files { nodes: [11, 12, 0], ..trio.clone() };
+    HOSTS[..2].iter().for_each(|host| pair.start(&c, host));
+    await_agreement(&c, &HOSTS[..2], &pair);
+    until(&c, "the preferred node has the address", |c| holders(c, IP) == ["nodo1"]);
+    trio.start(&c, "nodo3");
+    until(&c, "nodo3 waits", |c| c.run("nodo3", "relevo vip").1.contains(&format!("serves {IP}")));
+
+    c.ok("nodo1", "ip link set eth0 down");
+    until(&c, "the address fails over", |c| has(c, "nodo2", IP));
+    let additions = c.run("nodo3", "ip -o address; timeout 6 ip -o monitor address").1;
+    assert!(additions.contains("172.31.0.13") && !additions.contains(IP), "{additions}");
+}
+
+#[test]
 fn a_cluster_changes_over_to_the_file_and_back() {
     let Some(c) = machines("file-over", 2) else { return };
     let pair = &HOSTS[..2];

@@ -17,7 +17,7 @@ use super::Definition;
 use super::parse::ips;
 use crate::apply::{is_detail, run_all};
 use crate::judge::{self, Predecessor};
-use crate::ownership::exclusive_parts;
+use crate::ownership::{exclusive_parts, rename};
 use crate::plan::{Insertions, Planner, Variant};
 use crate::request::Wanted;
 use crate::site::Site;
@@ -238,6 +238,7 @@ impl Definition {
         let before = env.load()?;
         let governed = file::governed(&before);
         env.change(|_, cib| {
+            self.follow_renamed_tables(cib, &governed);
             file::set_governed(cib, governed.union(&self.ids()).copied());
             Ok(())
         })?;
@@ -251,6 +252,24 @@ impl Definition {
             file::set_in_force(cib, &self.digest());
             Ok(())
         })
+    }
+
+    /// A new table that has an address of one that is gone continues that virtual IP, so that the address is not interrupted.
+    fn follow_renamed_tables(&self, cib: &mut Document, governed: &BTreeSet<&str>) {
+        let ids = self.ids();
+        for request in &self.virtual_ips {
+            let all = vip::all(cib);
+            if all.iter().any(|vip| vip.id == id_of(request)) {
+                continue;
+            }
+
+            let wanted = ips(request);
+            let mut gone = all.iter().filter(|vip| governed.contains(vip.id) && !ids.contains(vip.id));
+            let earlier = gone.find(|vip| vip.addresses().any(|(_, ip)| wanted.contains(&ip)));
+            if let Some(earlier) = earlier.map(|vip| vip.id.to_string()) {
+                rename(cib, &earlier, id_of(request));
+            }
+        }
     }
 
     /// Removes the virtual IPs that only an earlier file had, and the addresses that pass to another table.

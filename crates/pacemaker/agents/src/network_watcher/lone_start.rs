@@ -7,7 +7,8 @@
 //! A holder that fails an HTTP check does not serve. Its addresses count as free, so they are never given back to it.
 //!
 //! If the unknown holder falls silent, this node takes the address. That holder may belong to a cluster from which this node was
-//! removed, and which then fails over too. The two would never meet, so this node gives the address back.
+//! removed, and which then fails over too. The two would never meet, so this node lets that failover come first, and gives the
+//! address back after a slower one.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -26,6 +27,8 @@ use crate::log;
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// An address is free if so many probes in a row get no answer.
 const ATTEMPTS: u32 = 3;
+/// A cluster of virtual IPs has replaced a silent holder after this time.
+const FAILOVER_TIME: Duration = Duration::from_secs(4);
 /// How long two hosts have the address before a node with a failed check yields. The other one must have noticed, because only
 /// then does it announce the address again afterwards.
 const SHORT_CONTEST: Duration = holdings::PROBE_INTERVAL.saturating_add(Duration::from_secs(3));
@@ -77,6 +80,8 @@ impl Finding {
 pub(super) struct LoneStart {
     has_ended: bool,
     findings: BTreeMap<IpAddr, Finding>,
+    /// When each address that another host serves has first missed a probe.
+    silent_since: BTreeMap<IpAddr, Instant>,
     probe_at: Option<Instant>,
     /// By the id of the virtual IP.
     holder_checks: BTreeMap<String, JoinHandle<Option<String>>>,
@@ -154,11 +159,19 @@ impl LoneStart {
             // A probe that cannot be sent must not leave the address unserved.
             for (ip, mac) in served_elsewhere(link, &unanswered, own).unwrap_or_default() {
                 unanswered.retain(|other| *other != ip);
+                self.silent_since.remove(&ip);
                 self.findings.insert(ip, Finding::Served(mac));
             }
         }
 
         for ip in unanswered {
+            if matches!(self.findings.get(&ip), Some(Finding::Served(_)))
+                && self.silent_since.entry(ip).or_insert_with(Instant::now).elapsed() < FAILOVER_TIME
+            {
+                continue;
+            }
+
+            self.silent_since.remove(&ip);
             let next = self.findings.get(&ip).map_or(Finding::Free, Finding::when_unanswered);
             self.findings.insert(ip, next);
         }
