@@ -52,7 +52,7 @@ cargo xtask COMMAND
   starve [--minutes N]        rings on a starved machine keep their members (10 minutes; needs root)
   soak [--topology T] [--nodes N] [--seed N] [--minutes N] [--plan PLAN] [--help]
                               under random faults, nothing runs twice and the cluster recovers (needs root; tests/soak)
-  bench failover|cli|page|quorum-device|remotes|ring|scheduler|vip|vip-instances|all [--program PATH]
+  bench failover|cli|file|page|quorum-device|remotes|ring|scheduler|vip|vip-instances|all [--program PATH]
                               compare with upstream, side by side (all but scheduler need root)
   bench outages [--program PATH] [--jobs N] [--rounds N] [--help] | outages --from FILE…
                               what clients notice of a node's outage, beside keepalived (needs root; tests/outages)

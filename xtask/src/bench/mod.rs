@@ -3,6 +3,7 @@
 mod cli;
 pub mod cluster;
 mod failover;
+mod file;
 mod page;
 mod quorum_device;
 mod remotes;
@@ -75,6 +76,12 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         println!("{text}");
         keep("vip-instances", &text)?;
     }
+    if matches!(wanted, "file" | "all") {
+        eprintln!("\n▸ bench file: relevo run and keepalived on three hosts (about nine minutes)");
+        let text = file::run(&program)?;
+        println!("{text}");
+        keep("file", &text)?;
+    }
     if matches!(wanted, "vip" | "all") {
         eprintln!("\n▸ bench vip: Relevo and keepalived (about twelve minutes)");
         let text = vip::run(&program)?;
@@ -102,10 +109,10 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
     if chosen.is_empty()
         && !matches!(
             wanted,
-            "scheduler" | "ring" | "connections" | "outages" | "page" | "vip" | "vip-instances"
+            "scheduler" | "ring" | "connections" | "file" | "outages" | "page" | "vip" | "vip-instances"
         )
     {
-        return Err("bench failover, cli, connections, outages, page, quorum-device, remotes, ring, \
+        return Err("bench failover, cli, connections, file, outages, page, quorum-device, remotes, ring, \
                     scheduler, vip, vip-instances or all"
             .into());
     }

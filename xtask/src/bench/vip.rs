@@ -83,7 +83,7 @@ def totals():
     ticks = wakeups = memory_kb = 0
     for process in pathlib.Path("/proc").glob("[0-9]*"):
         try:
-            if not re.match(r"\S*(corosync|pacemaker|keepalived|relevo\0healthcheck)", (process / "cmdline").read_text()):
+            if not re.match(r"\S*(corosync|pacemaker|keepalived|relevo\0(healthcheck|run))", (process / "cmdline").read_text()):
                 continue
             ticks += sum(map(int, (process / "stat").read_text().rpartition(")")[2].split()[11:15]))
             for status in process.glob("task/*/status"):
@@ -104,8 +104,8 @@ print(f"{after[3] / 1024:.1f}")
 pub(super) const IDLE_COSTS: [&str; 4] =
     ["processor, % of a core", "wakeups/s", "packets sent/s", "memory (PSS), MB"];
 
-pub(super) fn add_idle_costs(cluster: &Cluster, rows: &mut [String]) -> Result<(), String> {
-    let values = cluster.must("nodo1", &format!("python3 - <<'END'{IDLE_METER}END"))?;
+pub(super) fn add_idle_costs(cluster: &Cluster, host: &str, rows: &mut [String]) -> Result<(), String> {
+    let values = cluster.must(host, &format!("python3 - <<'END'{IDLE_METER}END"))?;
     for (row, value) in rows.iter_mut().zip(values.lines()) {
         row.push_str(&format!(" {value} |"));
     }
@@ -123,7 +123,7 @@ pub fn run(program: &Path) -> Result<String, String> {
             let cluster = set_up(program, product, None)?;
             if round == 0 {
                 restore(&cluster, product)?;
-                add_idle_costs(&cluster, &mut idle_rows)?;
+                add_idle_costs(&cluster, "nodo1", &mut idle_rows)?;
             }
             for (values, (_, fault)) in outages.iter_mut().zip(FAULTS) {
                 restore(&cluster, product)?;

@@ -115,7 +115,7 @@ fn measure(program: &Path, count: usize, is_imported: bool, rows: &mut [String])
         let cluster = set_up(program, &addresses, is_imported)?;
         if round == 0 {
             std::thread::sleep(CALMING);
-            add_idle_costs(&cluster, &mut rows[FAULTS.len()..])?;
+            add_idle_costs(&cluster, "nodo1", &mut rows[FAULTS.len()..])?;
         }
 
         for (values, (_, commands)) in times.iter_mut().zip(FAULTS) {
