@@ -52,6 +52,7 @@ const WORDS: &[(&str, Entry)] = &[
 const AGENTS: &[(&str, Entry)] = agents::ENTRIES;
 
 fn main() -> ExitCode {
+    sys::child::name_after_first_argument();
     run().into()
 }
 

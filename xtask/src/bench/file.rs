@@ -102,7 +102,8 @@ impl Site {
     }
 
     fn stop(&self, host: &str) -> Result<(), String> {
-        let theirs = "kill $(cat /run/k.pid); timeout 10 sh -c 'while test -e /run/k.pid; do sleep 0.05; done'";
+        let theirs =
+            "kill $(cat /run/k.pid); timeout 10 sh -c 'while test -e /run/k.pid; do sleep 0.05; done'";
         self.run(host, "systemctl stop relevo", theirs)
     }
 
@@ -161,8 +162,11 @@ impl Site {
 
     fn gap_ms(&mut self, step: Step) -> Result<f64, String> {
         let mut command = self.cluster.lab.command("host", &["python3", "-c", CLIENT, VIP]);
-        let mut client =
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(|error| error.to_string())?;
+        let mut client = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .map_err(|error| error.to_string())?;
         let mut lines = BufReader::new(client.stdout.take().ok_or("the client has no output")?).lines();
         lines.next().and_then(Result::ok).ok_or("the client has not started")?;
 

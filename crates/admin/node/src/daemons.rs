@@ -30,7 +30,7 @@ pub(crate) struct Daemons {
 
 /// This program under another of its names, which need not be installed.
 pub(crate) fn command(name: &str) -> Command {
-    let mut command = Command::new("/proc/self/exe");
+    let mut command = Command::new(sys::child::RUNNING_PROGRAM);
     // Ctrl-C must reach only this process, which stops the daemons in their order.
     command.arg0(name).process_group(0).stdin(Stdio::null()).env_remove("NOTIFY_SOCKET");
     sys::child::reset_signals(&mut command);

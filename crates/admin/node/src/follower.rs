@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use admin::cluster::has_only_addresses;
 use admin::live::LiveStore;
-use admin::store::MemoryStore;
+use admin::store::{MemoryStore, Store};
 use admin::{Env, Force, ForceFlag, Paths, Report, Severity};
 use cib_model::vip::file::{self, Loaded};
 use cib_model::{nodes, status};
@@ -170,6 +170,9 @@ impl Follower {
                 lines.push(format!("Loaded {path}"));
                 self.definition = definition;
                 self.load += 1;
+                if let Err(error) = self.note_alterations() {
+                    lines.push(format!("Warning: the configuration was not compared with the file: {error}"));
+                }
                 if self.definition.node(&self.node).is_some() {
                     awaited = Some(Awaited { node: self.node.clone(), load: self.load.to_string() });
                 } else {
@@ -185,6 +188,31 @@ impl Follower {
         }
         lines.iter().for_each(log);
         Answer { is_accepted, lines, awaited }
+    }
+
+    /// Makes the cluster adopt the file again if that is in force, but a command has changed what it defines.
+    fn note_alterations(&self) -> Result<(), admin::Error> {
+        let (paths, mut store, mut logger) =
+            (Paths::default(), LiveStore::for_client(CLIENT), Logger::default());
+        // Pacemaker is yet to start.
+        let Ok(cib) = store.load() else { return Ok(()) };
+
+        let digest = self.definition.digest();
+        let mut others = file::members(&cib);
+        others.remove(self.node.as_str());
+        let is_agreed = others.is_empty() || agreement::is_common(&others, &digest);
+        if !is_agreed
+            || file::in_force(&cib) != Some(&digest)
+            || !self.definition.differs_from(&paths, &cib)?
+        {
+            return Ok(());
+        }
+
+        log("The configuration differs from the file, which is therefore adopted again");
+        Env::new(&paths, &mut store, &mut logger).change(|_, cib| {
+            file::set_altered(cib);
+            Ok(())
+        })
     }
 
     fn read_and_test(&self, request: &Request, reports: &mut Vec<Report>) -> Result<Definition, String> {

@@ -2,7 +2,7 @@
 
 use crate::{Errno, Result, exec, signal};
 use rustix::process::{PidfdFlags, WaitId, WaitIdOptions, pidfd_open, waitid};
-use std::ffi::OsString;
+use std::ffi::{CString, OsString};
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::process::CommandExt;
@@ -12,6 +12,22 @@ use std::process::{Command, Stdio};
 /// The path of this program, or of its replacement if it was upgraded while running.
 pub fn own_program() -> PathBuf {
     replaced(std::env::current_exe().unwrap_or_else(|_| "/usr/sbin/relevo".into()))
+}
+
+/// The program that is running, even if it has been upgraded since.
+pub const RUNNING_PROGRAM: &str = "/proc/self/exe";
+
+/// Gives a process of [`RUNNING_PROGRAM`] the name in its first argument, because process monitors would list it as `exe`.
+pub fn name_after_first_argument() {
+    if rustix::param::linux_execfn().to_bytes() != RUNNING_PROGRAM.as_bytes() {
+        return;
+    }
+    if let Some(name) =
+        std::env::args_os().next().and_then(|name| CString::new(name.into_encoded_bytes()).ok())
+    {
+        // The name is only shown.
+        let _ = rustix::thread::set_name(&name);
+    }
 }
 
 /// The kernel marks the path of a running program whose file has been replaced.

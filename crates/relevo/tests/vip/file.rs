@@ -104,6 +104,15 @@ fn a_change_takes_effect_when_all_hosts_have_loaded_it() {
     c.refused("relevo vip remove web", "follows a file");
 
     let before = calls(&c, "web");
+    let epoch = || c.ok("nodo1", "cibadmin -Q | grep -o ' epoch=[^ ]*'");
+    let unchanged = epoch();
+    old.reload(&c, "nodo1");
+    assert_eq!(epoch(), unchanged);
+
+    c.ok("nodo1", "pcs resource delete web-check --force");
+    old.reload(&c, "nodo2");
+    assert!(c.ok("nodo1", "relevo vip config").contains("--check"), "a reload restores the file's check");
+
     for more in ["chek = \"true\"", "check = \"false\""] {
         Files { more, ..old.clone() }.write(&c, "nodo1");
         assert_ne!(c.run("nodo1", "systemctl reload relevo").0, 0, "{more}");

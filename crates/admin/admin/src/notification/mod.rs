@@ -9,6 +9,7 @@ mod tests;
 mod trial;
 
 use cib_model::nvset::{self, SetKind};
+use cib_model::vip::file;
 use cib_model::{find, id};
 pub use delivery::deliver;
 pub use event_log::notification::{Channel, Options, Target};
@@ -35,6 +36,8 @@ reports! {
         InvalidScript { path: String } = Other("'{path}' is not an absolute path"),
         Exists { id: String } = Other("notification target '{id}' already has this destination"),
         NotFound { id: String } = Other("notification target '{id}' does not exist"),
+        InFile { id: String } =
+            Other("'{id}' is in the file of this cluster. Delete it on each host, and run 'relevo run --reload' there"),
         NotAdded = Other("the target was not added, because its test failed (--no-test adds it anyway)"),
         NotSent { id: String, reason: String } = Other("could not send a test message to '{id}': {reason}"),
         Sent { id: String, destination: String, node: String } =
@@ -209,6 +212,11 @@ fn target(doc: &Document, id: &str) -> Result<Target, Error> {
 /// # Errors
 /// If there is no such target.
 pub fn remove(env: &mut Env<'_>, id: &str) -> Result<(), Error> {
-    let target = target(&env.load()?, id)?;
+    let cib = env.load()?;
+    let target = target(&cib, id)?;
+    if env.store.is_live() && file::is_followed(&cib) && file::governed(&cib).contains(target.id.as_str()) {
+        return Err(Error::failed(NotificationReport::InFile { id: target.id }));
+    }
+
     crate::alert::delete(env, &[target.id])
 }

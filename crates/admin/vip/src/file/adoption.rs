@@ -125,6 +125,7 @@ impl Definition {
         for request in self.virtual_ips.iter().filter(|request| !earlier.virtual_ips.contains(request)) {
             let wanted = request.wanted()?;
             let mut survey = Survey::of_this_host(env.paths, &wanted);
+            let place = format!("[vip.{}] on {node}", id_of(request));
 
             // One host cannot judge these. The cluster does, with the results of all.
             let is_for_cluster = |problem: &mut Problem| match problem {
@@ -136,13 +137,12 @@ impl Definition {
             };
             for problem in survey.problems.extract_if(.., is_for_cluster) {
                 issues.push(Report::warning(SurveyReport::OnNode {
-                    node: node.into(),
+                    node: place.clone(),
                     problem: problem.to_string(),
                 }));
             }
 
-            let candidate =
-                crate::plan::Candidate::new(wanted, id_of(request), vec![(node.into(), survey)], cib);
+            let candidate = crate::plan::Candidate::new(wanted, id_of(request), vec![(place, survey)], cib);
             issues.0.extend(
                 judge::problems(&candidate, &Predecessor { held: held.clone(), ..Predecessor::default() }).0,
             );
@@ -163,6 +163,14 @@ impl Definition {
         let places = Inspection(self.wanted()?.iter().map(Survey::of_places).collect());
         let cib = stored.cloned().map_or_else(|| new_cib(paths), Ok)?;
         self.applied_to(paths, &cib, &[(String::new(), places)])
+    }
+
+    /// Whether a command has changed or deleted something that this definition had put into the CIB.
+    ///
+    /// # Errors
+    /// If the configuration now contradicts the definition.
+    pub fn differs_from(&self, paths: &Paths, cib: &Document) -> Result<bool, Error> {
+        Ok(self.first_cib(paths, Some(cib))?.to_text() != cib.to_text())
     }
 
     fn applied_to(

@@ -30,8 +30,9 @@ impl Key {
             return Ok(Key(secret.to_vec()));
         }
 
-        // Editors and templates differ in whether they end a file with a newline.
-        let secret = if secret.is_ascii() { secret.trim_ascii_end() } else { secret };
+        // Editors and templates differ in the marks and the white space that they put around a text.
+        let text = secret.strip_prefix("\u{feff}".as_bytes()).unwrap_or(secret);
+        let secret = if text.is_ascii() { text.trim_ascii() } else { secret };
         if secret.len() < SECRET_MIN_BYTES {
             return Err(format!(
                 "the key has {} bytes, but needs at least {SECRET_MIN_BYTES}. To make one: head -c 32 /dev/urandom | base64",

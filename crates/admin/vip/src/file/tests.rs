@@ -126,7 +126,10 @@ fn order_and_layout_change_neither_the_ids_nor_the_digest() {
 #[test]
 fn a_key_of_corosync_stays_and_a_short_one_is_refused() {
     assert_eq!(Key::of_secret(&[b'\n'; 256]).unwrap().bytes(), [b'\n'; 256]);
-    assert_eq!(Key::of_secret(format!("{SECRET}\r\n").as_bytes()), Key::of_secret(SECRET.as_bytes()));
+    assert_eq!(
+        Key::of_secret(format!("\u{feff} {SECRET}\r\n").as_bytes()),
+        Key::of_secret(SECRET.as_bytes())
+    );
     assert!(Key::of_secret(&SECRET.as_bytes()[1..]).is_err());
 
     // From an independent implementation of RFC 5869.

@@ -80,6 +80,11 @@ pub fn set_in_force(cib: &mut Document, digest: &str) {
     set(cib, IN_FORCE, digest);
 }
 
+/// Records that the configuration is no longer that of any file.
+pub fn set_altered(cib: &mut Document) {
+    set(cib, IN_FORCE, "altered");
+}
+
 pub fn set_governed<'a>(cib: &mut Document, ids: impl IntoIterator<Item = &'a str>) {
     set(cib, GOVERNED, &Vec::from_iter(ids).join(" "));
 }
