@@ -134,6 +134,7 @@ pub(crate) const COMMAND: Command = Command {
                 NO_QUORUM,
                 FORCE,
                 DRY_RUN,
+                FILE,
                 VERBOSE,
                 JSON,
                 YES,
@@ -197,7 +198,10 @@ To add, readmit, readdress or remove a node, repeat it with the hosts that --nod
 
 --check, --require, --track-interface and --route may be repeated. --interval, --timeout, --fall, --rise
 and --user apply to the check that they follow, or before the first check to all. If none of them
-precedes the last check, they apply to all checks too.";
+precedes the last check, they apply to all checks too.
+
+--file changes nothing, and prints this host's file for 'relevo run' with this virtual IP in it.
+Each of --nodes is then [NAME=]HOST[+HOST…], with a HOST for each link.";
 
 reports! {
     enum VipReport {
@@ -350,6 +354,10 @@ fn binding(call: &Call) -> Result<Binding, UsageError> {
 }
 
 fn run_add(call: &Call) -> Exit {
+    if call.has(FILE) && call.has(DRY_RUN) {
+        return Err("give either --file or --dry-run".into());
+    }
+
     let binding = binding(call)?;
     let none = Call::default();
     let shared = if matches!(binding, Binding::Own { .. }) { &none } else { call };
@@ -396,6 +404,9 @@ fn run_add(call: &Call) -> Exit {
             }
         }
         request.validate()?;
+        if call.has(FILE) {
+            return print_file(context, call, request);
+        }
         vip::file::require_not_followed(&context.env())?;
 
         *needs_cluster = true;
@@ -417,6 +428,16 @@ fn run_add(call: &Call) -> Exit {
         claim.release(&mut context.env());
         outcome
     })
+}
+
+fn print_file(context: &mut Context<'_>, call: &Call, request: Request) -> Outcome {
+    let declared = vip::file::declaration::declare(&mut context.env(), request)?;
+    if call.is_json() {
+        out_json(json!(declared));
+    } else {
+        context.output(declared.file);
+    }
+    Ok(())
 }
 
 /// `names` are the node names of the hosts that the request has.

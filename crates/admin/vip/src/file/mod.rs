@@ -4,6 +4,7 @@
 //! corosync.conf, and [`adoption`] brings the CIB in line through the planner. The crate `node` decides when.
 
 mod adoption;
+pub mod declaration;
 mod key;
 mod parse;
 mod print;

@@ -45,7 +45,7 @@ fn scalar(name: &str, value: &str) -> String {
     format!("{name} = {value}")
 }
 
-fn node(node: &Node) -> String {
+pub(super) fn node(node: &Node) -> String {
     let addresses = match node.addresses.as_slice() {
         [only] => quoted(&only.to_string()),
         all => list(all.iter().map(IpAddr::to_string)),
@@ -151,7 +151,7 @@ impl Definition {
     }
 }
 
-fn resolved(host: &str) -> Result<IpAddr, Error> {
+pub(super) fn resolved(host: &str) -> Result<IpAddr, Error> {
     let found = host.parse().ok().or_else(|| network::resolve(host).into_iter().find(|ip| !ip.is_loopback()));
     found.ok_or_else(|| Error::failed(PrintReport::Unresolved { host: host.into() }))
 }
@@ -170,19 +170,14 @@ pub(super) fn nodes_of(conf: &corosync_conf::Section) -> Result<Vec<Node>, Error
     Ok(nodes)
 }
 
-/// The file that leaves this host's cluster as it is.
-///
-/// # Errors
-/// If the cluster does not run, or has something that the file cannot express.
-pub fn of_cluster(env: &mut Env<'_>) -> Result<String, Error> {
-    let cib = env.load()?;
-    let conf = conf::read(env.paths)?;
+/// The definition of a cluster, without its key.
+pub(super) fn definition_of(cib: &xml::Document, conf: &corosync_conf::Section) -> Result<Definition, Error> {
     if !conf.is_authenticated() || conf.links().into_iter().enumerate().any(|(index, link)| index != link) {
         return Err(Error::failed(PrintReport::Transport));
     }
 
     let mut virtual_ips = Vec::new();
-    for vip in vip::all(&cib) {
+    for vip in vip::all(cib) {
         if vip.is_legacy {
             return Err(Error::failed(PrintReport::Legacy { id: vip.id.into() }));
         }
@@ -191,13 +186,21 @@ pub fn of_cluster(env: &mut Env<'_>) -> Result<String, Error> {
         virtual_ips.push(Request { quorum, ..Request::of(&vip) });
     }
 
-    let definition = Definition {
+    Ok(Definition {
         name: conf.cluster_name().unwrap_or(VIP_CLUSTER_NAME).into(),
         key: Key::default(),
-        nodes: nodes_of(&conf)?,
+        nodes: nodes_of(conf)?,
         virtual_ips,
-        targets: Target::all(&cib),
-    };
+        targets: Target::all(cib),
+    })
+}
+
+/// The file that leaves this host's cluster as it is.
+///
+/// # Errors
+/// If the cluster does not run, or has something that the file cannot express.
+pub fn of_cluster(env: &mut Env<'_>) -> Result<String, Error> {
+    let definition = definition_of(&env.load()?, &conf::read(env.paths)?)?;
     let authkey = env.paths.corosync_authkey.display();
     Ok(format!("# On each host, keep the key: install -D -m 600 {authkey} {KEY_PATH}\n{}", definition.text()))
 }
