@@ -144,6 +144,10 @@ if grep -qs 'bin/relevo ' /etc/selinux/*/contexts/files/file_contexts.local; the
     done
     restorecon /usr/sbin/relevo || :
 fi
+systemctl daemon-reload >/dev/null 2>&1 || :
+
+%preun
+[ "$1" != 0 ] || systemctl --no-reload disable --now relevo.service >/dev/null 2>&1 || :
 
 %pre -n corosync
 /usr/libexec/relevo/check-replacement corosync
