@@ -6,14 +6,13 @@ loses its connection, or if the health is "ok" while it is not served.
 
 import argparse
 import sys
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from live.checks import ScenarioError
 
 from .client import Client, watching
-from .hosts import Site
+from .hosts import Site, keep
 from .stacks import ADDRESS, Keepalived, Relevo, Stack
 from .steps import STEPS, remove_everything
 
@@ -48,7 +47,8 @@ class Life:
             stack.bare_pair()
             stack.set_up_by_playbook()
             stack.await_ready()
-            self.is_intact = True
+            # The other steps use commands that a cluster with a file refuses.
+            self.is_intact = False
         elif name == SET_UP or not self.is_intact:
             stack.new_pair()
             if name == SET_UP:
@@ -105,17 +105,6 @@ def compare(lives: list[Life], names: list[str], stops_at_failure: bool) -> list
             if stops_at_failure:
                 break
     return failed
-
-
-def keep(sites: list[Site]) -> None:
-    for site in sites:
-        print(f"To control the hosts: {site.write_control_script()} --help")
-
-    marker = sites[0].directory.parent / "keep"
-    marker.touch()
-    print(f"To end: rm {marker}")
-    while marker.exists():
-        time.sleep(1)
 
 
 def parse_arguments() -> argparse.Namespace:

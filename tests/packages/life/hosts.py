@@ -18,6 +18,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import uuid
 from contextlib import suppress
 from pathlib import Path
@@ -257,6 +258,17 @@ class Host:
 
     def has(self, address: str) -> bool:
         return f" {address}/" in self.execute("ip -o address").stdout
+
+
+def keep(sites: list[Site]) -> None:
+    for site in sites:
+        print(f"To control the hosts: {site.write_control_script()} --help")
+
+    marker = sites[0].directory.parent / "keep"
+    marker.touch()
+    print(f"To end: rm {marker}")
+    while marker.exists():
+        time.sleep(1)
 
 
 def control(site: Site, words: list[str]) -> int:

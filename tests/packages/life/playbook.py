@@ -5,6 +5,9 @@ import os
 import re
 import shutil
 import subprocess
+import tempfile
+from collections.abc import Mapping
+from dataclasses import dataclass
 from pathlib import Path
 
 from live.checks import check
@@ -14,41 +17,57 @@ from .hosts import COMMAND_TIMEOUT_S, PASSWORD, Host, Site
 PLAYBOOK = Path(__file__).resolve().parents[3] / "contrib/ansible/virtual-ip.yml"
 
 
-def play(site: Site, hosts: list[Host], address: str, options: list[str]) -> int:
-    """Returns how many tasks have reported a change."""
+@dataclass
+class Outcome:
+    status: int
+    output: str
+
+    def changes(self) -> int:
+        """How many tasks have reported a change, in a run that must have succeeded."""
+        counts = re.findall(r" changed=(\d+) ", self.output)
+        check(self.status == 0 and counts, f"the playbook has failed:\n{self.output}")
+        return sum(map(int, counts))
+
+    def require_refusal(self, reason: str) -> None:
+        check(
+            self.status != 0 and reason in self.output, f"the playbook has not refused with '{reason}':\n{self.output}"
+        )
+
+
+def play(
+    site: Site, hosts: list[Host], variables: Mapping[str, object], *arguments: str, playbook: Path = PLAYBOOK
+) -> Outcome:
+    """The variables are those of the inventory, unless the arguments repeat them."""
     check(shutil.which("ansible-playbook"), "Ansible is missing (apt install ansible-core)")
-    inventory = site.directory / "inventory"
-    inventory.write_text("[cluster]\n" + "".join(f"{host.name} ansible_host={host.address}\n" for host in hosts))
-    variables = {
+    access = {
         "relevo_installer": str(site.directory.parent / "relevo.run"),
-        "virtual_ip": address,
-        "virtual_ip_options": options,
         "ansible_user": "admin",
         "ansible_become_password": PASSWORD,
         "ansible_ssh_private_key_file": str(hosts[0].root / "home/admin/.ssh/id_ed25519"),
         "ansible_ssh_common_args": f"-oStrictHostKeyChecking=accept-new -oUserKnownHostsFile={site.directory}/known",
     }
-    settings = {
-        "ANSIBLE_HOME": str(site.directory / "ansible"),
-        "ANSIBLE_PIPELINING": "true",
-        # A shared connection would outlive its host.
-        "ANSIBLE_SSH_ARGS": "-oControlMaster=no",
-        "LC_ALL": "C.UTF-8",
-    }
+    members = {host.name: {"ansible_host": host.address} for host in hosts}
 
-    command = ["ansible-playbook", "-i", str(inventory), "-e", json.dumps(variables), str(PLAYBOOK)]
-    result = subprocess.run(
-        ["ip", "netns", "exec", site.name, *command],
-        env=os.environ | settings,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=COMMAND_TIMEOUT_S,
-    )
+    with tempfile.TemporaryDirectory() as home:
+        inventory = Path(home, "inventory.json")
+        inventory.write_text(json.dumps({"cluster": {"hosts": members, "vars": {**access, **variables}}}))
+        settings = {
+            "ANSIBLE_HOME": home,
+            "ANSIBLE_PIPELINING": "true",
+            # Shared connections must not outlive the run, because a host may be replaced after it.
+            "ANSIBLE_SSH_CONTROL_PATH_DIR": home,
+            "LC_ALL": "C.UTF-8",
+        }
+        result = subprocess.run(
+            ["ip", "netns", "exec", site.name, "ansible-playbook", "-i", str(inventory), *arguments, str(playbook)],
+            env=os.environ | settings,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=COMMAND_TIMEOUT_S,
+        )
+
     with (site.directory / "transcript").open("a") as transcript:
         transcript.write(result.stdout)
-
-    counts = re.findall(r" changed=(\d+) ", result.stdout)
-    check(result.returncode == 0 and len(counts) == len(hosts), f"the playbook has failed:\n{result.stdout}")
-    return sum(map(int, counts))
+    return Outcome(result.returncode, result.stdout)

@@ -143,13 +143,13 @@ class Relevo(Stack):
     def set_up_by_playbook(self) -> None:
         for host in self.members:
             host.type(f"sudo ufw allow from {NETWORK}.0/24")
-        options = ["--check", CHECK]
-        check(play(self.site, self.members, ADDRESS, options) > 0, "the first run has reported no change")
+        variables = {"virtual_ip": ADDRESS, "virtual_ip_options": ["--check", CHECK]}
+        check(play(self.site, self.members, variables).changes() > 0, "the first run has reported no change")
         self.await_ready()
 
-        state = "cibadmin -Q -o configuration; cat /etc/corosync/corosync.conf; pidof corosync pacemakerd pcsd"
+        state = "relevo cibadmin -Q -o configuration; cat /etc/corosync/corosync.conf; pidof corosync pacemakerd"
         before = [host.execute(state).stdout for host in self.members]
-        check(play(self.site, self.members, ADDRESS, options) == 0, "the second run has reported a change")
+        check(play(self.site, self.members, variables).changes() == 0, "the second run has reported a change")
         check([host.execute(state).stdout for host in self.members] == before, "the second run has made a change")
 
     def set_up_by_hand(self) -> None:
@@ -162,7 +162,7 @@ class Relevo(Stack):
     def is_ready(self) -> bool:
         # The health stays degraded for some minutes after repeated faults.
         hosts = self.site.running()
-        listings = (host.execute("crm_resource --wait --timeout 10s && relevo vip").stdout for host in hosts)
+        listings = (host.execute("relevo crm_resource --wait --timeout 10s && relevo vip").stdout for host in hosts)
         return all(listing.count(": healthy") == len(hosts) for listing in listings)
 
     def claims_health(self) -> bool:

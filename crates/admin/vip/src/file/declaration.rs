@@ -31,6 +31,7 @@ reports! {
             "This cluster has fencing, a quorum device or other resources, and does not follow a file. Change it with 'relevo vip \
              add', or change over by hand with 'relevo vip config --file'"
         ),
+        Stopped { cause: String } = Other("The cluster of this host cannot be read ({cause}). To start it: relevo pcs cluster start"),
         OtherName { name: String } = Other("The cluster has the name {name}, which --name cannot change"),
         NoNodes = Other("A new file needs its hosts, as in --nodes lb1=192.0.2.11,lb2=192.0.2.12"),
         Unlisted { node: String } = Other("The cluster has the node {node}, which is not among the given hosts. To remove it, add --remove-node {node}"),
@@ -105,7 +106,8 @@ fn present(env: &mut Env<'_>) -> Result<(Basis, Definition, Option<Document>), E
     }
 
     let Some(conf) = conf else { return Ok((Basis::Nothing, empty(), None)) };
-    let cib = env.load()?;
+    let cib =
+        env.load().map_err(|error| Error::failed(DeclarationReport::Stopped { cause: error.to_string() }))?;
     if !follows_file && (!has_only_addresses(&cib) || conf.quorum_device().is_some()) {
         return Err(Error::failed(DeclarationReport::NotOnlyAddresses));
     }
