@@ -132,6 +132,8 @@ def build_with_former_playbook(site: Site) -> None:
     play(site, hosts, {}, "-e", json.dumps(variables), playbook=former).changes()
 
     output(hosts[0], f"relevo vip add {OTHER_ADDRESS} --id other --check tcp://localhost:80 --yes")
+    # If each node held an address, one of them would move twice.
+    output(hosts[0], f"relevo vip move other {await_cluster(hosts).name}")
     output(hosts[1], "grep relevo-vip /root/.ssh/authorized_keys")
 
 

@@ -123,6 +123,7 @@ class Host:
         self.boot()
 
         # A real installation outlasts the others' ARP entries for the former host.
+        run(f"ip -n {self.site.name} neighbour flush to {self.address}")
         for host in self.site.running():
             host.execute(f"ip neighbour flush to {self.address}")
 

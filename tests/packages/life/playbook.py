@@ -44,7 +44,8 @@ def play(
         "ansible_user": "admin",
         "ansible_become_password": PASSWORD,
         "ansible_ssh_private_key_file": str(hosts[0].root / "home/admin/.ssh/id_ed25519"),
-        "ansible_ssh_common_args": f"-oStrictHostKeyChecking=accept-new -oUserKnownHostsFile={site.directory}/known",
+        # A reinstalled host has another key.
+        "ansible_ssh_common_args": "-oStrictHostKeyChecking=accept-new -oUserKnownHostsFile=/dev/null",
     }
     members = {host.name: {"ansible_host": host.address} for host in hosts}
 
@@ -54,7 +55,7 @@ def play(
         settings = {
             "ANSIBLE_HOME": home,
             "ANSIBLE_PIPELINING": "true",
-            # Shared connections must not outlive the run, because a host may be replaced after it.
+            # A later run must not share these connections, because a host may be replaced before it.
             "ANSIBLE_SSH_CONTROL_PATH_DIR": home,
             "LC_ALL": "C.UTF-8",
         }
