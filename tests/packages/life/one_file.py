@@ -1,6 +1,7 @@
 """Types docs/how-to/one-file.md on hosts with systemd."""
 
 import re
+import secrets
 import sys
 from pathlib import Path
 
@@ -35,9 +36,14 @@ def pair(site: Site) -> list[Host]:
     return [site.hosts["lb1"], site.hosts["lb2"]]
 
 
+def make_key(host: Host) -> str:
+    follow(host, "Set up")
+    return output(host, f"cat {KEY}")
+
+
 def set_up(site: Site) -> None:
     hosts = new_hosts(site, "lb1", "lb2")
-    secret = output(hosts[0], block("Set up"))
+    secret = make_key(hosts[0])
     for count, host in enumerate(reversed(hosts), 1):
         host.type("sudo sh relevo-*.run --minimal")
         expect(host, "systemctl is-enabled relevo; ls /usr/sbin/pcsd /usr/sbin/corosync /usr/lib/ocf/lib", "disabled")
@@ -183,7 +189,7 @@ def leave_the_file(site: Site) -> None:
 
 def cloud_init(site: Site) -> None:
     hosts = new_hosts(site, "lb1", "lb2")
-    user_data = block("With cloud-init", "yaml").replace("YOUR-SECRET", output(hosts[0], block("Set up")))
+    user_data = block("With cloud-init", "yaml").replace("YOUR-SECRET", secrets.token_hex())
     for host in hosts:
         # The only data source is a directory, and it is in place before cloud-init is.
         output(host, f"mkdir -p {SEED} /etc/cloud/cloud.cfg.d")
