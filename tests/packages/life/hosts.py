@@ -18,6 +18,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import uuid
 from contextlib import suppress
 from pathlib import Path
@@ -122,6 +123,7 @@ class Host:
         self.boot()
 
         # A real installation outlasts the others' ARP entries for the former host.
+        run(f"ip -n {self.site.name} neighbour flush to {self.address}")
         for host in self.site.running():
             host.execute(f"ip neighbour flush to {self.address}")
 
@@ -257,6 +259,17 @@ class Host:
 
     def has(self, address: str) -> bool:
         return f" {address}/" in self.execute("ip -o address").stdout
+
+
+def keep(sites: list[Site]) -> None:
+    for site in sites:
+        print(f"To control the hosts: {site.write_control_script()} --help")
+
+    marker = sites[0].directory.parent / "keep"
+    marker.touch()
+    print(f"To end: rm {marker}")
+    while marker.exists():
+        time.sleep(1)
 
 
 def control(site: Site, words: list[str]) -> int:
