@@ -92,6 +92,8 @@ pub const FOR_FULL: &[&str] = &[
     "qemu-user",
     "rpm",
     "systemd-container",
+    "podman",
+    "runc",
     "tgt",
     "zypper",
 ];

@@ -14,7 +14,22 @@ const DEBIAN_SUITES: [&str; 2] = ["bookworm", "trixie"];
 /// The package tests that run on one release only. They use the build machine's tools, or they take long and need only
 /// parts of the system that other tests cover on both releases.
 const ONLY_ON: [(&str, &[&str]); 2] = [
-    ("bookworm", &["size", "unprivileged", "lintian", "rpm", "dnf", "zypper", "el9", "file", "ansible", "rolling-paf"]),
+    (
+        "bookworm",
+        &[
+            "size",
+            "unprivileged",
+            "lintian",
+            "rpm",
+            "dnf",
+            "zypper",
+            "el9",
+            "file",
+            "ansible",
+            "container",
+            "rolling-paf",
+        ],
+    ),
     ("trixie", &["life", "playbook", "rolling-haproxy"]),
 ];
 
