@@ -331,5 +331,11 @@ fn sleeping_clients_are_woken_for_every_event() {
             std::thread::sleep(Duration::from_micros(u64::from(number % 5) * 30));
         }
     }
+
+    // A client that has fallen behind is owed the wake-ups that did not fit into its socket.
+    while !client.is_finished() {
+        wait_one(server.fd(), Interest::READ, Some(Duration::from_millis(10))).unwrap();
+        server.dispatch();
+    }
     client.join().unwrap();
 }

@@ -55,8 +55,9 @@ fn a_failure_that_cannot_be_published_fails_the_monitor() {
     fill(&c, "nodo1", "/run");
 
     c.ok("nodo1", "touch /root/sick");
+    // The status has only the latest failure, which is soon that of the next start.
     c.until("the other node shows the cause", |c| {
-        c.run("nodo2", "pcs status").1.contains("its result cannot be published")
+        c.run("nodo2", "relevo events").1.contains("its result cannot be published")
     });
 }
 

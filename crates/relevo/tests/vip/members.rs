@@ -64,10 +64,19 @@ fn await_holders(c: &Cluster, holders: &[&str]) {
     });
 }
 
+/// Writes the changes of nodo1's addresses to `/run/addresses`. Returns when one has been seen.
+fn record_addresses(c: &Cluster) {
+    c.ok("nodo1", "setsid timeout 600 ip monitor address >/run/addresses 2>&1 &");
+    c.until("the monitor runs", |c| {
+        c.ok("nodo1", "ip addr add 127.0.0.9/8 dev lo && ip addr del 127.0.0.9/8 dev lo");
+        c.ok("nodo1", "cat /run/addresses").contains("127.0.0.9")
+    });
+}
+
 #[test]
 fn a_pair_grows_is_reinstalled_and_shrinks_while_its_holder_serves() {
     let Some(c) = pair("vip-grow") else { return };
-    c.ok("nodo1", "setsid timeout 600 ip monitor address >/run/addresses 2>&1 &");
+    record_addresses(&c);
 
     trust(&c, "nodo3", &[11, 12]);
     assert!(has_changed(&c, "nodo3", &format!("{} --dry-run", declare(&[11, 12, 13]))));
@@ -92,7 +101,7 @@ fn a_pair_grows_is_reinstalled_and_shrinks_while_its_holder_serves() {
 #[test]
 fn nodes_are_renumbered_one_or_both_at_a_time() {
     let Some(c) = pair("vip-renumber") else { return };
-    c.ok("nodo1", "setsid timeout 600 ip monitor address >/run/addresses 2>&1 &");
+    record_addresses(&c);
 
     c.ok("nodo2", "pcs cluster stop --force");
     renumber(&c, "nodo2", 12, 22);

@@ -27,8 +27,8 @@ use crate::log;
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// An address is free if so many probes in a row get no answer.
 const ATTEMPTS: u32 = 3;
-/// A cluster of virtual IPs has replaced a silent holder after this time.
-const FAILOVER_TIME: Duration = Duration::from_secs(4);
+/// A cluster of virtual IPs has replaced its holder this long after that has last answered a probe.
+const FAILOVER_TIME: Duration = PROBE_INTERVAL.saturating_add(Duration::from_millis(3_200));
 /// How long two hosts have the address before a node with a failed check yields. The other one must have noticed, because only
 /// then does it announce the address again afterwards.
 const SHORT_CONTEST: Duration = holdings::PROBE_INTERVAL.saturating_add(Duration::from_secs(3));
@@ -80,8 +80,8 @@ impl Finding {
 pub(super) struct LoneStart {
     has_ended: bool,
     findings: BTreeMap<IpAddr, Finding>,
-    /// When each address that another host serves has first missed a probe.
-    silent_since: BTreeMap<IpAddr, Instant>,
+    /// When each address that another host serves has last answered.
+    answered_at: BTreeMap<IpAddr, Instant>,
     probe_at: Option<Instant>,
     /// By the id of the virtual IP.
     holder_checks: BTreeMap<String, JoinHandle<Option<String>>>,
@@ -143,6 +143,10 @@ impl LoneStart {
                 }
             }
         }
+        // Only a node that is out of contact can belong to a cluster that fails over.
+        if !services.iter().any(|service| service.has_offline_node) {
+            self.answered_at.clear();
+        }
         for ((.., own), (link, addresses)) in batches {
             self.probe_network(link, addresses, own);
         }
@@ -151,6 +155,7 @@ impl LoneStart {
         }
 
         self.findings.retain(|ip, _| services.iter().any(|service| service.interfaces.contains_key(ip)));
+        self.answered_at.retain(|ip, _| matches!(self.findings.get(ip), Some(Finding::Served(_))));
         self.probe_at.filter(|_| self.is_waiting())
     }
 
@@ -159,23 +164,23 @@ impl LoneStart {
             // A probe that cannot be sent must not leave the address unserved.
             for (ip, mac) in served_elsewhere(link, &unanswered, own).unwrap_or_default() {
                 unanswered.retain(|other| *other != ip);
-                self.silent_since.remove(&ip);
+                self.answered_at.insert(ip, Instant::now());
                 self.findings.insert(ip, Finding::Served(mac));
             }
         }
 
+        let mut probe_at = Instant::now() + PROBE_INTERVAL;
         for ip in unanswered {
-            if matches!(self.findings.get(&ip), Some(Finding::Served(_)))
-                && self.silent_since.entry(ip).or_insert_with(Instant::now).elapsed() < FAILOVER_TIME
-            {
+            let failover_end = self.answered_at.get(&ip).map(|at| *at + FAILOVER_TIME);
+            if let Some(end) = failover_end.filter(|end| *end > Instant::now()) {
+                probe_at = probe_at.min(end);
                 continue;
             }
 
-            self.silent_since.remove(&ip);
             let next = self.findings.get(&ip).map_or(Finding::Free, Finding::when_unanswered);
             self.findings.insert(ip, next);
         }
-        self.probe_at = Some(Instant::now() + PROBE_INTERVAL);
+        self.probe_at = Some(probe_at);
     }
 
     /// Frees the addresses of a holder that has failed a check, and otherwise tries the checks again if that is due.
