@@ -110,6 +110,8 @@
       changed_when: false
       failed_when: item == inventory_hostname and survey.rc != 0
       ignore_unreachable: true
+      # Otherwise a host that does not answer would end the play, although that is ignored.
+      any_errors_fatal: false
       no_log: true
 
     - name: Collect the answers

@@ -3,7 +3,7 @@
 import argparse
 import json
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -73,7 +73,7 @@ def unserved_for_at_most(site: Site, limit_s: float) -> Iterator[Client]:
     check(limit_s > 0 or not client.has_lost_connection, "the client has lost its connection")
 
 
-def run(part: str, description: str | None, sequences: dict[str, list[Callable[[Site], None]]]) -> int:
+def run(part: str, description: str | None, sequences: Mapping[str, Sequence[Callable[[Site], None]]]) -> int:
     """Each sequence begins with new hosts, and ends at its first failure."""
     parser = argparse.ArgumentParser(f"tests/packages/check {part} REPOSITORY TARGET", description=description)
     parser.add_argument("directory", type=Path, help=argparse.SUPPRESS)
