@@ -154,8 +154,12 @@
     - name: Report why there is no file
       ansible.builtin.fail:
         msg: >-
-          {% for result in printed.results %}{{ result.item }}: {{ result.stderr or result.stdout or result.msg }} {% endfor %}
-      when: printed.results | selectattr('rc', 'eq', 0) | list | length == 0
+          {% for result in printed.results if result.rc != 0 %}{{ result.item }}: {{ result.stderr or result.stdout or result.msg }} {% endfor %}
+      vars:
+        bases: "{{ printed.results | selectattr('rc', 'eq', 0) | map(attribute='stdout') | map('from_json') | map(attribute='basis') | list }}"
+        refusing: "{{ printed.results | rejectattr('rc', 'eq', 0) | map(attribute='item') | intersect(running) }}"
+      # A file that is out of date must not stand in for that of a running node, whose changes it would revert.
+      when: bases | length == 0 or refusing | length > 0 and bases | intersect(['file-in-force', 'cluster']) | length == 0
 
     - name: Choose the file
       ansible.builtin.set_fact:

@@ -63,7 +63,7 @@ fn check(path: &Path) -> ExitCode {
     let outcome = read.and_then(|(definition, unread)| {
         definition.test(&mut Env::new(&paths, &mut store, &mut warnings)).map(|()| unread)
     });
-    for warning in warnings {
+    for warning in warnings.iter().map(Report::to_string).chain(vip::file::exposed_key(path)) {
         err(&format!("Warning: {warning}"));
     }
 

@@ -103,6 +103,9 @@ fn serve(path: &Path) -> Result<(), Failure> {
 
     let definition = Definition::read(&path)?;
     start::require_own_cluster(&definition)?;
+    if let Some(warning) = vip::file::exposed_key(&path) {
+        log(format!("Warning: {warning}"));
+    }
     sys::service::ready();
     let Some((definition, node)) = start::await_address(&path, definition, &signals, &control)? else {
         return Ok(());

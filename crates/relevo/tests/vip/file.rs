@@ -102,6 +102,10 @@ fn a_change_takes_effect_when_all_hosts_have_loaded_it() {
     assert_eq!(holders(&c, IP), ["nodo2"]);
     c.refused(&format!("relevo vip add {IP} --yes"), "follows a file");
     c.refused("relevo vip remove web", "follows a file");
+    assert!(
+        c.run("nodo1", "chmod 644 /etc/relevo/key; relevo run --check").1.contains("every user can read")
+    );
+    assert!(!c.run("nodo1", "chmod 600 /etc/relevo/key; relevo run --check").1.contains("Warning"));
 
     let before = calls(&c, "web");
     let epoch = || c.ok("nodo1", "cibadmin -Q | grep -o ' epoch=[^ ]*'");

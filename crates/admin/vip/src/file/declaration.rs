@@ -150,6 +150,10 @@ fn amended(earlier: &Definition, mut request: Request) -> Result<(Definition, Ve
     let replaced = earlier.virtual_ips.iter().find(|other| other.id == request.id);
     request.quorum = request.quorum.or(replaced.and_then(|other| other.quorum));
     definition.virtual_ips.retain(|other| other.id != request.id);
+    for other in &mut definition.virtual_ips {
+        let remaining = other.preferred().into_iter().filter(|name| names.contains(name));
+        other.set_preferred(&Vec::from_iter(remaining));
+    }
     definition.virtual_ips.push(request);
 
     definition.virtual_ips.sort_by(|one, other| one.id.cmp(&other.id));
@@ -329,6 +333,14 @@ mod tests {
 
         let confirmed = amend(&parse(PAIR), Request { removed_nodes: vec!["lb2".into()], ..alone }).unwrap();
         assert_eq!(confirmed.nodes, parse(PAIR).nodes[..1]);
+    }
+
+    #[test]
+    fn a_removed_member_leaves_the_preferences_of_other_virtual_ips() {
+        let earlier =
+            parse(&format!("{PAIR}[vip.db]\naddresses = '192.0.2.30'\nprefer = ['lb2.example.com', 'lb1']"));
+        let removal = Request { removed_nodes: vec!["lb2".into()], ..request("192.0.2.10", "lb1=10.0.0.11") };
+        assert_eq!(amend(&earlier, removal).unwrap().virtual_ips[0].preferred(), ["lb1"]);
     }
 
     #[test]

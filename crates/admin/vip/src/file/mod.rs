@@ -15,6 +15,7 @@ mod tests;
 
 use std::io;
 use std::net::IpAddr;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use admin::live::LiveStore;
@@ -135,6 +136,15 @@ impl Definition {
     pub fn digest(&self) -> String {
         self.key.digest(&self.text())
     }
+}
+
+/// A warning if every user can read the key that this file names.
+pub fn exposed_key(path: &Path) -> Option<String> {
+    let key = path.parent()?.join(parse::key_file(&admin::files::read_text(path).ok()?)?);
+    let is_exposed = key.metadata().ok()?.permissions().mode() & 0o004 != 0;
+    is_exposed.then(|| {
+        format!("every user can read {}, and so control all hosts. Run 'chmod 600' on it", key.display())
+    })
 }
 
 /// # Errors

@@ -80,6 +80,10 @@ pub(super) fn definition(text: &str, files: Files<'_>) -> Read<Definition> {
     Ok(definition)
 }
 
+pub(super) fn key_file(text: &str) -> Option<String> {
+    Some(DeTable::parse(text).ok()?.get_ref().get("key-file")?.get_ref().as_str()?.into())
+}
+
 /// The parser takes an address or a time without quotes for a malformed number.
 fn syntax_fault(text: &str, error: &toml::de::Error) -> Fault {
     let offset = error.span().map_or(0, |span| span.start);
