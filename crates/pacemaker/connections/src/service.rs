@@ -64,6 +64,8 @@ pub struct Connections {
     /// For each address, the former holder to which this node forwards. That lasts as long as the handover, even after a stop
     /// of the address, because this node would otherwise reset the connections.
     forwardings: BTreeMap<IpAddr, (NodeId, Diversion)>,
+    /// See [`Connections::decline_handovers`].
+    declined: BTreeSet<IpAddr>,
 }
 
 impl Connections {
@@ -90,6 +92,7 @@ impl Connections {
             stopping: BTreeMap::new(),
             has_stopped: BTreeSet::new(),
             forwardings: BTreeMap::new(),
+            declined: BTreeSet::new(),
         })
     }
 
@@ -118,6 +121,13 @@ impl Connections {
     /// Ends the present handovers of this node, and any later ones, after this time from now.
     pub fn end_handovers_within(&self, time: Duration) {
         self.tell(Input::Deadline(Instant::now() + time));
+    }
+
+    /// Call while this node shuts down. Returns the messages that keep a former holder from waiting for it.
+    pub fn decline_handovers(&mut self) -> Vec<Message> {
+        let offered = self.handovers.0.iter().filter(|it| it.node_id != self.node).map(|it| it.address);
+        let untaken = offered.filter(|address| !self.forwardings.contains_key(address));
+        untaken.filter(|address| self.declined.insert(*address)).map(Message::Released).collect()
     }
 
     /// Call when a node has been switched off or rebooted.
@@ -332,4 +342,26 @@ fn stop_lingering(address: IpAddr) {
 /// Without a thread, the value is dropped here.
 fn drop_in_background(forwarding: (NodeId, Diversion)) {
     let _ = std::thread::Builder::new().spawn(move || drop(forwarding));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::Offer;
+
+    #[test]
+    fn a_node_that_shuts_down_declines_each_handover_once() {
+        let node = |id| Node { id: NodeId(id), name: format!("n{id}") };
+        let mut connections = Connections::start(node(2), |_| {}).unwrap();
+        assert_eq!(connections.decline_handovers(), []);
+
+        let address = IpAddr::from([192, 0, 2, 10]);
+        let offer = Offer { address, via: [192, 0, 2, 11].into(), remaining_ms: 60_000, open: None };
+        connections.handle_message(node(1), Message::Offer(offer));
+        assert_eq!(connections.decline_handovers(), [Message::Released(address)]);
+        assert_eq!(connections.decline_handovers(), []);
+
+        // Dropping it would write the file of a daemon.
+        std::mem::forget(connections);
+    }
 }

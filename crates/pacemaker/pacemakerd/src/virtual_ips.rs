@@ -90,7 +90,13 @@ impl Daemon {
                 own.connections.end_handovers_within(CONTAINER_HANDOVER);
             }
         }
+        if own.is_shutting_down {
+            for message in own.connections.decline_handovers() {
+                self.send_if_room(encode(&message));
+            }
+        }
 
+        let own = &mut self.virtual_ips;
         if let Err(error) = own.connections.review() {
             self.log.warning(
                 LOG_NAME,
