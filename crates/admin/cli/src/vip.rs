@@ -202,13 +202,8 @@ precedes the last check, they apply to all checks too.";
 reports! {
     enum VipReport {
         SharedOptions = Other(
-            "No option precedes the last check, so a single value applies to all checks, and several go first to each --check and \
-             then to each --require. To give the last check its own options, give an earlier check one too"
-        ),
-        ReadDifferently { option: &'static str } = Other(
-            "--{option} applies only to the check that it follows. Relevo 0.2 applied a single value to all checks, and several \
-             first to each --check and then to each --require. To be unambiguous, give every check its own --{option}, and each \
-             --check before any --require"
+            "No option precedes the last check, so the options apply to all checks. To give the last check its own options, \
+             give an earlier check one too"
         ),
         Confirm = Other("This changes the configuration of all nodes"),
     }
@@ -286,14 +281,6 @@ fn has_check_options(part: &Call) -> bool {
 fn check_options<'a>(parts: impl IntoIterator<Item = &'a Call>) -> Result<CheckOptions, UsageError> {
     let mut options = CheckOptions::default();
     for part in parts {
-        if let Some(option) = PER_CHECK.into_iter().find(|option| part.values(*option).len() > 1) {
-            return Err(format!(
-                "--{} is given twice for one check; give each value after its check",
-                option.long
-            )
-            .into());
-        }
-
         options.interval = part.parsed(INTERVAL)?.or(options.interval);
         options.timeout = part.parsed(TIMEOUT)?.or(options.timeout);
         options.fall = part.parsed(FALL)?.or(options.fall);
@@ -307,34 +294,29 @@ fn check_options<'a>(parts: impl IntoIterator<Item = &'a Call>) -> Result<CheckO
 enum Binding {
     /// There is at most one check, or all options precede the checks.
     Common,
-    /// All options follow the last of several checks. Scripts have this form from `relevo vip config` of release 0.2.
+    /// All options follow the last of several checks, and apply to all.
     Trailing,
-    Own {
-        /// In the order of [`Request::interval`].
-        options: Vec<CheckOptions>,
-        ambiguous: Vec<Opt>,
-    },
+    /// The options of each check, in the order of [`Request::interval`].
+    Own(Vec<CheckOptions>),
 }
 
-/// The options that release 0.2 gave to other checks, because it ignored their position. A script may rely on that.
-fn read_differently(call: &Call, common: &Call, checks: &[Call]) -> Vec<Opt> {
-    let was_accepted = |option| [0, 1, checks.len()].contains(&call.values(option).len());
-    if !PER_CHECK.into_iter().all(was_accepted) {
-        return Vec::new();
-    }
-
-    let differs = |option: &Opt| {
-        let earlier = call.values(*option).into_iter().cycle();
-        let present = checks.iter().map(|check| check.value(*option).or(common.value(*option)));
-        present.zip(earlier).any(|(present, earlier)| present != Some(earlier))
+fn refuse_repeated_option(part: &Call) -> Result<(), UsageError> {
+    let Some(option) = PER_CHECK.into_iter().find(|option| part.values(*option).len() > 1) else {
+        return Ok(());
     };
-    PER_CHECK.into_iter().filter(differs).collect()
+    let name = option.long;
+    Err(format!(
+        "--{name} is given twice for one check; give each value after its check: \
+         --check FIRST --{name} VALUE --check SECOND --{name} VALUE"
+    )
+    .into())
 }
 
 fn binding(call: &Call) -> Result<Binding, UsageError> {
     // The service is part of the first --check, if there is one.
     let optional = if call.has(CHECK) { CHECK } else { SERVICE };
     let mut checks = call.split_before(&[optional, REQUIRE]);
+    checks.iter().try_for_each(refuse_repeated_option)?;
     let common = checks.remove(0);
 
     if checks.len() < 2 || !checks.iter().any(has_check_options) {
@@ -346,13 +328,13 @@ fn binding(call: &Call) -> Result<Binding, UsageError> {
 
     checks.sort_by_key(|part| part.has(REQUIRE));
     let options = checks.iter().map(|part| check_options([&common, part])).collect::<Result<_, _>>()?;
-    Ok(Binding::Own { options, ambiguous: read_differently(call, &common, &checks) })
+    Ok(Binding::Own(options))
 }
 
 fn run_add(call: &Call) -> Exit {
     let binding = binding(call)?;
     let none = Call::default();
-    let shared = if matches!(binding, Binding::Own { .. }) { &none } else { call };
+    let shared = if matches!(binding, Binding::Own(_)) { &none } else { call };
 
     let mut request = Request {
         addresses: call.operands.clone(),
@@ -388,12 +370,7 @@ fn run_add(call: &Call) -> Exit {
         match binding {
             Binding::Common => {}
             Binding::Trailing => context.env().warn(VipReport::SharedOptions),
-            Binding::Own { options, ambiguous } => {
-                for option in ambiguous {
-                    context.env().warn(VipReport::ReadDifferently { option: option.long });
-                }
-                request.set_check_options(options)?;
-            }
+            Binding::Own(options) => request.set_check_options(options)?,
         }
         request.validate()?;
         vip::file::require_not_followed(&context.env())?;

@@ -164,7 +164,7 @@ pub static TABLE: &[Rule] = &[
     // `protect` belongs here because it may add a quorum device, and formats a disk. `vip` runs its check on every node.
     Rule {
         commands: "cluster destroy, cluster destroy ..., cluster node, cluster node ..., cluster sync, cluster sync ...",
-        remote: "cluster_add_nodes cluster_destroy relevo_qnetd_ensure relevo_survey relevo_vip_node relevo_vip_survey
+        remote: "cluster_add_nodes cluster_destroy relevo_qnetd_ensure relevo_survey relevo_vip_node
             relevo_network set_corosync_conf",
         files: "corosync_conf",
         api: "cluster.add_nodes cluster.remove_nodes cluster.rename",

@@ -15,7 +15,6 @@ pub mod file;
 mod judge;
 pub mod keepalived;
 mod layout;
-pub mod legacy_survey;
 mod manage;
 mod members;
 mod new_cluster;

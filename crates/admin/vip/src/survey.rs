@@ -36,7 +36,6 @@ pub(super) type Surveys = Vec<(String, Survey)>;
 pub enum Question {
     /// The host runs the user's checks, and changes nothing itself.
     Survey(Box<Request>),
-    LegacySurvey(super::legacy_survey::Question),
     InspectKeepalived(PathBuf),
     ControlKeepalived(Control),
     /// The host's place in a cluster.
@@ -47,7 +46,7 @@ pub enum Question {
 }
 
 impl Question {
-    /// This host's answer, as JSON: a `Result`, except for a legacy survey.
+    /// This host's answer, as JSON: a `Result`.
     pub fn answer(&self, paths: &Paths) -> String {
         let answer = match self {
             Question::Survey(request) => {
@@ -58,7 +57,6 @@ impl Question {
                         .map_err(|_| "the request is invalid")
                 )
             }
-            Question::LegacySurvey(question) => question.answer(paths),
             Question::InspectKeepalived(file) => {
                 json!(daemon::inspect(file).map_err(|error| error.to_string()))
             }

@@ -346,22 +346,17 @@ fn bad_input_is_named_before_anything_changes() {
         ("--require 'test a' --interval 10s --check 'test b' --interval 2s", "10s", "2s"),
         ("--require 'test a' --interval 10s --check 'test b'", "10s", "1s"),
         ("--interval 5s --require 'test a' --check 'test b' --interval 2s", "5s", "2s"),
-        ("--check 'test b' --require 'test a' --interval 2s --interval 10s", "10s", "2s"),
+        ("--check 'test b' --require 'test a' --interval 2s", "2s", "2s"),
     ] {
         let text = plan(options);
         assert!(text.contains(&format!("test a in a row, {required} apart")), "{options}: {text}");
         assert!(text.contains(&format!("test b in a row, {other} apart")), "{options}: {text}");
     }
 
-    for (options, is_ambiguous) in [
-        ("--check 'test a' --fall 2 --check 'test b' --fall 5 --user root", true),
-        ("--require 'test a' --fall 2 --check 'test b' --fall 5", true),
-        ("--fall 2 --check 'test a' --fall 5 --check 'test b'", true),
-        ("--check 'test a' --fall 2 --require 'test b' --fall 5", false),
-        ("--rise 2 --check 'test a' --fall 2 --check 'test b' --fall 5", false),
-    ] {
-        assert_eq!(plan(options).contains("Relevo 0.2"), is_ambiguous, "{options}");
-    }
+    refused(
+        "172.31.0.101 --check 'test b' --require 'test a' --interval 2s --interval 10s",
+        "--check FIRST --interval VALUE --check SECOND --interval VALUE",
+    );
 
     let conflict = || c.run("nodo1", "relevo doctor").1.contains("also answers for 172.31.0.100");
     assert!(!conflict());

@@ -19,7 +19,6 @@ fn remote_calls() -> Vec<&'static str> {
         admin::host::network::CALL,
         pcsd_client::renewal::CALL,
         vip::survey::CALL,
-        vip::legacy_survey::CALL,
         admin::qdevice::ENSURE_CALL,
         admin::qdevice::LIST_CALL,
     ];

@@ -68,13 +68,6 @@ pub async fn call(name: &str, form: &HashMap<String, String>, user: &User) -> Op
             Some(question) => local(user, LocalOperation::VipSurvey(question), "").await,
             None => Answer::bad("Invalid input data format"),
         },
-        vip::legacy_survey::CALL => {
-            let question = form.get("data_json").and_then(|text| serde_json::from_str(text).ok());
-            match question.map(vip::survey::Question::LegacySurvey) {
-                Some(question) => local(user, LocalOperation::VipSurvey(question), "").await,
-                None => Answer::bad("Invalid input data format"),
-            }
-        }
         admin::qdevice::ENSURE_CALL => local(user, LocalOperation::EnsureQnetd, "").await,
         admin::qdevice::LIST_CALL => local(user, LocalOperation::ListQnetdClients, "").await,
         "check_sbd" => check_sbd(form, user).await,
