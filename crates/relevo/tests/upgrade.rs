@@ -281,13 +281,13 @@ fn backup_is_restored(c: &Cluster, resources: &str) {
     c.ok("host", REQUEST);
 }
 
-pub fn upgrade_from(version: &str) {
+/// A cluster that this release has created and used, with an open incident.
+fn used_cluster(version: &str) -> Option<(Cluster, Release)> {
     if !test_support::has_tools(&["git", "python3", "openssl"]) {
-        return;
+        return None;
     }
     let old = Release::build(version);
-    let new = chosen_program();
-    let Some(c) = machines("upgrade", 2) else { return };
+    let c = machines("upgrade", 2)?;
 
     create_cluster(&c, &old.program);
     assert!(c.ok("nodo1", "relevo --version").contains(version));
@@ -295,6 +295,37 @@ pub fn upgrade_from(version: &str) {
 
     // An incident appears only when its events have settled, and the answers depend on it.
     c.until("the failed starts are an incident", |c| !open_incidents(c).is_empty());
+    Some((c, old))
+}
+
+/// Follows docs/how-to/upgrade.md for a release that cannot run beside this one. All that it has stored must open.
+pub fn upgrade_stopped_cluster(version: &str) {
+    let Some((c, old)) = used_cluster(version) else { return };
+    let new = chosen_program();
+    let resources = c.ok("nodo1", "cibadmin -Q -o resources");
+    let incident = open_incidents(&c).remove(0);
+
+    c.ok("nodo1", "pcs cluster stop --all");
+    for node in NODES {
+        install(&c, node, &new);
+    }
+    c.ok("nodo1", "pcs cluster start --all --wait=90");
+    settle(&c);
+
+    assert_eq!(c.ok("nodo1", "cibadmin -Q -o resources"), resources);
+    c.until("the incident is known", |c| c.run("nodo1", &format!("relevo incidents {incident}")).0 == 0);
+    c.ok("nodo1", "relevo notify test pager && relevo notify test journal");
+    recording_opens_whole(&c);
+    conversion_keeps_parameters(&c);
+
+    fail_check(&c, &old, "nodo1", "nodo2");
+    backup_is_restored(&c, &resources);
+}
+
+#[test]
+fn from_the_newest_release() {
+    let Some((c, old)) = used_cluster(newest_release()) else { return };
+    let new = chosen_program();
     let former = answers(&c);
     let resources = c.ok("nodo1", "cibadmin -Q -o resources");
     let incident = open_incidents(&c).remove(0);
@@ -351,11 +382,6 @@ fn with_new_values(configuration: &str) -> String {
         }
     }
     updated
-}
-
-#[test]
-fn from_the_newest_release() {
-    upgrade_from(newest_release());
 }
 
 #[test]

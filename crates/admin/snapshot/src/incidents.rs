@@ -60,8 +60,8 @@ pub struct Published {
 
 impl Published {
     pub fn read() -> Published {
-        let table = read(DIRECTORY, CURRENT_FILE).transpose().unwrap_or_else(unpublished_table);
-        Published { facts: facts(), is_hidden: table.is_err(), table: table.unwrap_or_default() }
+        let table = read(DIRECTORY, CURRENT_FILE).ok().flatten();
+        Published { facts: facts(), is_hidden: table.is_none(), table: table.unwrap_or_default() }
     }
 
     /// For a user from whom ACLs may hide a resource.
@@ -76,31 +76,6 @@ impl Published {
     }
 }
 
-/// The daemons of releases up to 0.2.0 publish nothing, and keep running after an installation. Their incidents are in the log.
-fn unpublished_table() -> io::Result<Table> {
-    if Path::new(DIRECTORY).exists() || Path::new(log_files::DIRECTORY).join(TABLE_FILE).exists() {
-        return Err(ErrorKind::NotFound.into());
-    }
-
-    let mut entries = log_files::entries()?;
-    if entries.is_empty() {
-        return Err(ErrorKind::NotFound.into());
-    }
-
-    // Release 0.1.0 logged exit reasons without masking them.
-    let mask = crate::secrets::stored_mask();
-    for entry in &mut entries {
-        mask.apply_to(entry);
-    }
-    let entries = event_log::in_order(entries);
-    let table = Table {
-        rows: legacy::convert(&entries, true),
-        attempts: legacy::attempts(&entries),
-        ..Table::default()
-    };
-    Ok(table.current(now_ms()))
-}
-
 /// All incidents, oldest first, with their timelines in `entries`. Unless the cluster runs on this node, none is known to be
 /// open.
 ///
@@ -111,10 +86,8 @@ pub fn all(entries: &[Entry], is_running: bool) -> io::Result<Vec<Incident>> {
     if table.is_none() {
         table = read(log_files::DIRECTORY, TABLE_FILE)?;
     }
-    // Only a daemon of an earlier release has run here so far.
-    let mut all = table
-        .unwrap_or_else(|| Table { rows: legacy::convert(entries, is_running), ..Table::default() })
-        .incidents();
+    // The daemon imports the log at its first start, which may not have happened since the upgrade.
+    let mut all = table.unwrap_or_else(|| legacy::import(entries, is_running)).incidents();
 
     incident::locate(&mut all, entries);
     for incident in all.iter_mut().filter(|it| it.is_open() && !is_running) {

@@ -101,7 +101,7 @@ fn details(view: &View) -> Details {
     let entries: Vec<_> = log.lines().filter_map(event_log::Entry::read).collect();
     match view {
         View::Events(_) | View::Timeline(_) | View::Incidents(_) | View::Incident(_) | View::Failover(_) => {
-            let rows = event_log::incident::legacy::convert(&entries, true);
+            let rows = event_log::incident::legacy::import(&entries, true).rows;
             let incidents = rows.into_iter().map(|row| row.incident).collect();
             Details::Events(Arc::new(EventLog::new(entries, incidents, Some(&running.snapshot))))
         }

@@ -36,14 +36,12 @@ pub struct Disks {
     configured: usize,
     members: BTreeSet<NodeId>,
     phase: Phase,
-    /// The number of the last request for reports, or 0.
-    request: u64,
     kept: BTreeMap<NodeId, Kept>,
 }
 
 impl Disks {
     pub fn new(configured: usize) -> Disks {
-        Disks { configured, members: BTreeSet::new(), phase: Phase::Open, request: 0, kept: BTreeMap::new() }
+        Disks { configured, members: BTreeSet::new(), phase: Phase::Open, kept: BTreeMap::new() }
     }
 
     pub fn members(&self) -> &BTreeSet<NodeId> {
@@ -79,8 +77,7 @@ impl Disks {
         }
     }
 
-    pub fn begin_quorate(&mut self, request: u64) {
-        self.request = request;
+    pub fn begin_quorate(&mut self) {
         self.kept.clear();
         self.phase = Phase::Quorate;
     }
@@ -104,7 +101,7 @@ impl Disks {
 
     /// The text of this node's report, if any member needs it.
     pub fn report(&self, kept: Kept) -> Option<DiskReport> {
-        (!self.is_mixed()).then_some(DiskReport { request: self.request, epochs: kept.epochs })
+        (!self.is_mixed()).then_some(DiskReport { epochs: kept.epochs })
     }
 
     /// Records a node's report.
@@ -141,7 +138,7 @@ mod tests {
         for (configured, members, needed) in [(3, 3, 2), (3, 2, 2), (4, 4, 3), (4, 2, 2), (2, 1, 1)] {
             let mut disks = Disks::new(configured);
             disks.handle_members(&(1..=members).map(NodeId).collect::<Vec<_>>());
-            disks.begin_quorate(0);
+            disks.begin_quorate();
             disks.hear(NodeId(9), Kept { epochs: (0, 7) });
 
             for node in 1..=needed {
@@ -153,11 +150,11 @@ mod tests {
     }
 
     #[test]
-    fn reports_have_the_format_of_release_0_2_0() {
+    fn reports_have_the_format_of_the_previous_release() {
         let kept = Kept { epochs: (1, 9) };
         let mut disks = Disks::new(2);
-        disks.begin_quorate(4);
-        assert_eq!(disks.report(kept).unwrap().encode(), "4 4 1 9");
+        disks.begin_quorate();
+        assert_eq!(disks.report(kept).unwrap().encode(), "0 0 1 9");
 
         assert_eq!(DiskReport::decode("5 3 1 9").unwrap().epochs, kept.epochs);
         for wrong in ["", "3", "3 9 0", "3 3 0 x", "3 3 0 5000000000"] {

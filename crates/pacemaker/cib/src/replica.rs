@@ -531,8 +531,7 @@ impl Replica {
         }
 
         match request {
-            Reports::Wanted => self.disks.begin_quorate(0),
-            Reports::Numbered(number) => self.disks.begin_quorate(number),
+            Reports::Wanted => self.disks.begin_quorate(),
             Reports::Unwanted => {
                 self.disks.begin_mixed();
                 self.base = None;

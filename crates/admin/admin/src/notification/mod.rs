@@ -12,7 +12,7 @@ use cib_model::nvset::{self, SetKind};
 use cib_model::{find, id};
 pub use delivery::deliver;
 pub use event_log::notification::{Channel, Options, Target};
-use event_log::notification::{MARKER, SINCE, host};
+use event_log::notification::{MARKER, host};
 pub use message::{Message, Sender};
 pub use trial::{answer_test, test};
 use xml::Document;
@@ -170,11 +170,9 @@ pub fn add(
         let marker_id = id::unique(doc, &format!("{id}-select"));
         doc.append_with(attributes, "attribute", &[("id", &marker_id), ("name", MARKER)]);
 
-        let since = sys::clock::now_s().to_string();
         let optional = options.parameters();
         let mut pairs = channel.parameters();
         pairs.extend(optional.iter().map(|(name, value)| (name.as_str(), value.as_str())));
-        pairs.push((SINCE, &since));
         nvset::append(doc, alert, SetKind::Instance, &pairs);
         Ok(id)
     })

@@ -18,7 +18,7 @@ fn message() -> Message {
         Entry::read(&entry.to_string()).unwrap()
     };
     let entries: Vec<Entry> = (0..40).map(failure).collect();
-    let mut merged = event_log::incident::legacy::convert(&entries, true);
+    let mut merged = event_log::incident::legacy::import(&entries, true).rows;
     let mut row = merged.remove(0);
     row.incident.failures.extend(merged.iter().flat_map(|it| it.incident.failures.clone()));
     let due = Due { target: "t".into(), severity: row.incident.severity(), row, merged };
@@ -146,7 +146,7 @@ fn messages_keep_to_their_size_limit() {
 fn a_message_has_four_parts_and_a_short_subject() {
     let failure = json!({"at_ms": 1, "event": "operation", "resource": "db", "operation": "start", "node": "n1", "took_ms": 0, "failure": "é".repeat(100)});
     let row =
-        event_log::incident::legacy::convert(&[serde_json::from_value(failure).unwrap()], true).remove(0);
+        event_log::incident::legacy::import(&[serde_json::from_value(failure).unwrap()], true).rows.remove(0);
     let due = Due { target: "t".into(), severity: row.incident.severity(), row, merged: Vec::new() };
     let message = Message::of(&Sender::of(&Document::new("cib")), &due, None, 5_000);
 

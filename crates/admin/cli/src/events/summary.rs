@@ -146,7 +146,7 @@ mod tests {
             {"at_ms":25000,"event":"operation","resource":"vip","operation":"start","node":"n2","took_ms":100,"failure":null}
             {"at_ms":60000,"event":"stopped","node":"n2"}"#;
         let entries: Vec<Entry> = stored.lines().filter_map(Entry::read).collect();
-        let rows = event_log::incident::legacy::convert(&entries, false);
+        let rows = event_log::incident::legacy::import(&entries, false).rows;
         let log = EventLog::new(entries, rows.into_iter().map(|row| row.incident).collect(), None);
         let summary = log.history.summary(Interval { from_ms: 0, to_ms: 70_000 });
         let lines = lines(&summary);

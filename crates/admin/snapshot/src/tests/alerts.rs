@@ -20,8 +20,7 @@ impl Dc {
     fn new(nodes: u32, quorum: u32) -> Dc {
         let now = Now { monotonic_ms: 0, wall_ms: 1_000_000 };
         let mut incidents = Incidents::new(now, "n1".into(), String::new(), Stored::default());
-        let partition =
-            Partition { members: ["n1".into()].into(), dc: Some("n1".into()), has_upstream_dc: false };
+        let partition = Partition { members: ["n1".into()].into(), dc: Some("n1".into()) };
         incidents.handle_partition(now, partition);
 
         let votes = (1..=nodes).map(|it| (format!("n{it}"), 1)).collect();

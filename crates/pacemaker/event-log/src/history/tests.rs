@@ -256,7 +256,7 @@ fn durations_have_two_units() {
 
 /// The history of a log of an earlier release.
 pub(crate) fn derived(entries: &[Entry], current: Option<&BTreeMap<String, Current>>) -> History {
-    let rows = crate::incident::legacy::convert(entries, current.is_some());
+    let rows = crate::incident::legacy::import(entries, current.is_some()).rows;
     History::new(entries, &rows.into_iter().map(|row| row.incident).collect::<Vec<_>>(), current)
 }
 

@@ -112,7 +112,7 @@ pub struct Row {
     pub sequence: u64,
     /// Counts the changes, except those of `deliveries`. Its author tells the revisions of two partitions apart.
     pub revision: (u64, String),
-    /// An earlier release has opened it.
+    /// It was imported from an event log, and no keeper has changed it since.
     pub is_converted: bool,
     pub claims: Vec<Claim>,
     /// The [ids](crate::Entry::id) of the failures that it describes. A converted row has its own id if it was sent under it.

@@ -18,8 +18,6 @@ use crate::incident::Severity;
 /// An alert that selects this node attribute is a notification target. The attribute is never set, so upstream and earlier
 /// releases never run the alert's agent.
 pub const MARKER: &str = "relevo-incident";
-/// The parameter with the Unix time at which a target was added. Only earlier releases read it.
-pub const SINCE: &str = "since";
 /// The private node attribute whose value is a [`Test`].
 pub const TEST_ATTRIBUTE: &str = "relevo-notify-test";
 /// Stands for a [`host`] that cannot be told from a password.

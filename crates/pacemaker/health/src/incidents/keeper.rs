@@ -34,8 +34,7 @@ pub(super) struct Step<'a> {
     /// Those since the previous step.
     pub events: Vec<Entry>,
     pub timers: &'a mut Vec<Timer>,
-    /// Makes a new row, unless the DC runs an earlier release and opens the incidents itself.
-    pub new_row: Option<&'a mut dyn FnMut() -> Row>,
+    pub new_row: &'a mut dyn FnMut() -> Row,
     /// The id for the loss of a node, which the other side of a [split](super::splits) uses too.
     pub loss_id: Option<String>,
     /// This node, if it has just formed the cluster after a power loss or reset.
@@ -233,7 +232,7 @@ impl Keeper {
             }
 
             for claim in claims {
-                if !self.join(rows, &claim, step.health) && step.new_row.is_some() {
+                if !self.join(rows, &claim, step.health) {
                     self.open(rows, claim, None, entry.at_ms, step);
                     opener = self.details.trigger_of(&entry.event);
                     if let Some(id) = step.loss_id.take_if(|_| is_loss(entry)) {
@@ -485,8 +484,7 @@ impl Keeper {
         began_ms: i64,
         step: &mut Step<'_>,
     ) {
-        let Some(new_row) = &mut step.new_row else { return };
-        let mut row = new_row();
+        let mut row = (step.new_row)();
         row.claims.push(claim);
         row.incident.cause = cause.cloned();
         row.incident.began_ms = began_ms;

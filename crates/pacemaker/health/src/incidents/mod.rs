@@ -15,7 +15,7 @@ mod splits;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 use event_log::health::Report;
 use event_log::history::Interval;
@@ -67,7 +67,6 @@ pub struct Now {
 pub struct Partition {
     pub members: BTreeSet<String>,
     pub dc: Option<String>,
-    pub has_upstream_dc: bool,
 }
 
 /// The contents of [`TABLE_FILE`].
@@ -131,11 +130,6 @@ impl Roles {
     fn keeper(&self, now_ms: u64) -> Option<&String> {
         let has_waited = now_ms >= self.joined_ms + SILENT_DC_MS;
         self.expected_keeper().filter(|node| has_waited || self.partition.dc.as_ref() == Some(node))
-    }
-
-    fn has_earlier_dc(&self) -> bool {
-        !self.partition.has_upstream_dc
-            && self.partition.dc.as_ref().is_some_and(|dc| !self.peers.contains(dc))
     }
 
     fn turn(&self, node: &str, now_ms: u64) -> Option<Turn> {
@@ -245,12 +239,6 @@ impl Incidents {
     /// know the incidents that were opened in its absence.
     fn is_expected_keeper(&self) -> bool {
         self.roles.expected_keeper() == Some(&self.node)
-    }
-
-    /// Whether the DC derives incidents from the event log and sends them, so that this node must convert them.
-    #[must_use]
-    pub fn follows_earlier_dc(&self) -> bool {
-        self.is_keeper() && self.roles.has_earlier_dc()
     }
 
     pub fn poll_output(&mut self) -> Option<Output> {
@@ -364,7 +352,6 @@ impl Incidents {
             }
             self.receive(row);
         }
-        self.drop_duplicates();
 
         if let Some((facts, timers)) = update.shared.filter(|_| !self.is_keeper()) {
             self.facts = facts;
@@ -399,35 +386,22 @@ impl Incidents {
         }
     }
 
-    /// Takes the incidents of an earlier release, which are all that it has made of the events so far.
-    pub fn handle_converted(&mut self, rows: Vec<Row>, attempts: BTreeMap<String, (i64, Attempt)>) {
-        for (target, attempt) in attempts {
-            self.has_changed |= !self.table.attempts.contains_key(&target);
+    /// Takes the incidents of an event log from before the table existed. A row that a peer has sent meanwhile stays.
+    pub fn handle_imported(&mut self, imported: Table) {
+        for (target, attempt) in imported.attempts {
             self.table.attempts.entry(target).or_insert(attempt);
         }
-
-        let oldest = rows.len().saturating_sub(event_log::incident::table::ROWS_MAX);
-        for mut row in rows.into_iter().skip(oldest) {
-            row.incident.entries.clear();
-            row.sequence = self.table.next_sequence();
-            if let Some(known) = self.table.row_mut(&row.incident.id) {
-                row.sequence = known.sequence;
-                row.revision.clone_from(&known.revision);
-                if *known == row || !known.is_converted {
-                    continue;
-                }
-                // That release may reopen an incident.
-                if row.deliveries >= known.deliveries {
-                    known.incident.state = row.incident.state;
-                }
+        for mut row in imported.rows {
+            if self.table.row_mut(&row.incident.id).is_none() {
+                row.sequence = self.table.next_sequence();
+                self.commit(row);
             }
-            self.commit(row);
         }
-        self.drop_duplicates();
+        self.has_changed = true;
     }
 
     /// Takes the result of an [`Output::Deliver`].
-    pub fn handle_attempt(&mut self, now: Now, mut attempt: Attempt) {
+    pub fn handle_attempt(&mut self, now: Now, attempt: Attempt) {
         self.set_time(now);
         let recipient = self.recipients.iter_mut().find(|it| it.target.id == attempt.target);
         let advice = recipient.and_then(|it| it.sending.take()).unwrap_or_default();
@@ -444,10 +418,6 @@ impl Incidents {
             }
         }
 
-        // An earlier release knows these incidents by the ids of their events, and would send them again as the DC.
-        if !self.roles.partition.members.is_subset(&self.roles.peers) {
-            attempt.merged.extend(rows.iter().flat_map(|row| &row.entry_ids).cloned());
-        }
         // The next node must know of a `Retry-After` before it knows that it is its turn.
         self.outputs.push_back(Output::Announce(Box::new(Entry::new(now.wall_ms, Event::Notified(attempt)))));
         self.send_rows(&rows);
@@ -580,20 +550,6 @@ impl Incidents {
         }
     }
 
-    /// An earlier release derives its own incident from a failure that has a row. It matters only if it was sent.
-    fn drop_duplicates(&mut self) {
-        if self.table.rows.iter().any(|row| row.is_converted) {
-            let known: BTreeSet<String> = self
-                .table
-                .rows
-                .iter()
-                .filter(|row| !row.is_converted)
-                .flat_map(|row| row.entry_ids.clone())
-                .collect();
-            self.table.rows.retain(|row| !known.contains(&row.incident.id) || !row.entry_ids.is_empty());
-        }
-    }
-
     fn keep(&mut self) {
         if let Some(health) = self.health.take() {
             self.step(&health);
@@ -635,13 +591,7 @@ impl Incidents {
             self.commit(row);
         }
 
-        let has_earlier_dc = self.roles.has_earlier_dc();
-        let open = self
-            .table
-            .rows
-            .iter()
-            .filter(|row| row.incident.is_open() && !(row.is_converted && has_earlier_dc));
-        let before: Vec<Row> = open.cloned().collect();
+        let before: Vec<Row> = self.table.rows.iter().filter(|row| row.incident.is_open()).cloned().collect();
         let mut rows = before.clone();
         if let Some(gap) = self.gap.take() {
             for row in rows.iter_mut().filter(|row| row.incident.updated_ms <= gap.from_ms) {
@@ -678,7 +628,7 @@ impl Incidents {
             health,
             events: self.events.drain(..).collect(),
             timers: &mut self.timers,
-            new_row: if has_earlier_dc { None } else { Some(&mut new_row) },
+            new_row: &mut new_row,
             loss_id,
             interrupted_node: was_interrupted.then_some(self.node.as_str()),
             is_booting: self.now.monotonic_ms < self.booted_ms,
@@ -687,7 +637,7 @@ impl Incidents {
         self.keeper.step(&mut rows, step);
 
         for (index, mut row) in rows.into_iter().enumerate() {
-            // From now on, another node's conversion of its own log must not replace it.
+            // From now on, another node's import of its own log must not replace it.
             row.is_converted = false;
             // A target is told of the incidents that are open while it exists.
             for recipient in &self.recipients {
@@ -710,11 +660,9 @@ impl Incidents {
             helpers: health.helpers.iter().cloned().collect(),
             ..Report::default()
         };
-        if self.report.as_ref() != Some(&report) && !self.roles.has_earlier_dc() {
+        if self.report.as_ref() != Some(&report) {
             self.report = Some(report.clone());
-            // An earlier release names the incident of a new fault after this entry.
-            let id = self.table.rows.last().map(|row| row.incident.id.clone());
-            let entry = Entry { id, ..Entry::new(self.now.wall_ms, Event::Health(report)) };
+            let entry = Entry::new(self.now.wall_ms, Event::Health(report));
             self.outputs.push_back(Output::Announce(Box::new(entry)));
         }
     }
@@ -724,9 +672,7 @@ impl Incidents {
         let Some(turn) = self.roles.turn(&self.node, now_ms).filter(|_| !self.recipients.is_empty()) else {
             return;
         };
-        let has_earlier_dc = self.roles.has_earlier_dc();
-        let mut rows: Vec<&Row> =
-            self.table.rows.iter().filter(|row| !(row.is_converted && has_earlier_dc)).collect();
+        let mut rows: Vec<&Row> = self.table.rows.iter().collect();
         let mistaken = cut_off(&self.table, self.now.wall_ms);
         rows.retain(|row| mistaken.iter().all(|it| it.incident.id != row.incident.id));
         rows.retain(|row| !is_overshadowed(row, &self.table));

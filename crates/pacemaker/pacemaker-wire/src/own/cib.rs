@@ -40,7 +40,7 @@ pub const TIME: Field<i64> = Field::new("relevo_time_s");
 /// The names of a user's groups, separated by spaces.
 ///
 /// White space within a name is written as its hexadecimal code between colons: `domain:20:admins`. The group database
-/// allows no colon in a name, so releases up to 0.3.0, which know no escapes, cannot mistake that for another group.
+/// allows no colon in a name, so that cannot be mistaken for another group.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct GroupNames(pub Vec<String>);
 
@@ -79,20 +79,18 @@ impl Value for GroupNames {
     }
 }
 
-/// The digests of the earlier configurations from which a copy derives, oldest first. Releases up to 0.2.0 send none.
+/// The digests of the earlier configurations from which a copy derives, oldest first.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Ancestors(pub Vec<String>);
 
 impl Ancestors {
     /// How many ancestors a copy remembers. Each membership change adds at most one.
     pub const MAX: usize = 32;
-    /// Release 0.2.0 recognises a Relevo node by these fields. With these values, it compares the copy by version.
-    const LEGACY_FIELDS: &str = "known=0 term=0 promised=0 minor=0 made=0.0";
 }
 
 impl Value for Ancestors {
     fn encode(&self) -> String {
-        format!("{} ancestors={}", Ancestors::LEGACY_FIELDS, self.0.join(","))
+        format!("ancestors={}", self.0.join(","))
     }
 
     fn decode(text: &str) -> Option<Ancestors> {
@@ -106,8 +104,6 @@ impl Value for Ancestors {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reports {
     Wanted,
-    /// Releases up to 0.2.0 number their requests.
-    Numbered(u64),
     /// A member runs upstream Pacemaker, which sends no reports.
     Unwanted,
 }
@@ -116,39 +112,31 @@ impl Value for Reports {
     fn encode(&self) -> String {
         match self {
             Reports::Wanted => "minor".into(),
-            Reports::Numbered(request) => request.to_string(),
             Reports::Unwanted => "none".into(),
         }
     }
 
     fn decode(text: &str) -> Option<Reports> {
-        if text == "none" {
-            return Some(Reports::Unwanted);
-        }
-        Some(text.parse().map_or(Reports::Wanted, Reports::Numbered))
+        Some(if text == "none" { Reports::Unwanted } else { Reports::Wanted })
     }
 }
 
 /// The configuration on a node's disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DiskReport {
-    /// The number of the last request for reports, or 0.
-    pub request: u64,
     /// `admin_epoch` and `epoch`.
     pub epochs: (u32, u32),
 }
 
 impl Value for DiskReport {
-    /// A DC of release 0.2.0 counts only reports that begin with the number of its request twice.
+    /// The first two words are unused.
     fn encode(&self) -> String {
-        let DiskReport { request, epochs: (admin_epoch, epoch) } = self;
-        format!("{request} {request} {admin_epoch} {epoch}")
+        let (admin_epoch, epoch) = self.epochs;
+        format!("0 0 {admin_epoch} {epoch}")
     }
 
     fn decode(text: &str) -> Option<DiskReport> {
-        let mut words = text.split(' ');
-        let request = words.next()?.parse().ok()?;
-        let mut epochs = words.skip(1).map(|word| word.parse().ok());
-        Some(DiskReport { request, epochs: (epochs.next()??, epochs.next()??) })
+        let mut epochs = text.split(' ').skip(2).map(|word| word.parse().ok());
+        Some(DiskReport { epochs: (epochs.next()??, epochs.next()??) })
     }
 }

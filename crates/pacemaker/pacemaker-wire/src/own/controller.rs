@@ -104,20 +104,20 @@ pub enum AccountEntry {
 }
 
 impl Value for AccountEntry {
-    /// The question mark tells release 0.2.0 that another node's doubt wins.
     fn encode(&self) -> String {
         let word = match self {
-            AccountEntry::Seen => "seen?",
+            AccountEntry::Seen => "seen",
             AccountEntry::Joined => "joined",
-            AccountEntry::Fenced => "fenced?",
-            AccountEntry::Stopped => "stopped?",
-            AccountEntry::NeverJoined => "pending?",
-            AccountEntry::ReportedDown => "reported?",
+            AccountEntry::Fenced => "fenced",
+            AccountEntry::Stopped => "stopped",
+            AccountEntry::NeverJoined => "pending",
+            AccountEntry::ReportedDown => "reported",
         };
         word.into()
     }
 
     fn decode(text: &str) -> Option<AccountEntry> {
+        // Release 0.5.0 appends a question mark to most words.
         Some(match text.trim_end_matches('?') {
             "seen" => AccountEntry::Seen,
             "fenced" => AccountEntry::Fenced,

@@ -1,4 +1,4 @@
-//! Messages of earlier releases are understood, and their values are written in the same notation.
+//! Messages of the previous release are understood, and their values are written in a notation that it reads.
 
 #![allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 
@@ -8,8 +8,8 @@ use xml::Document;
 use super::controller::AccountEntry;
 use super::*;
 
-const RELEASES: [&str; 2] =
-    [include_str!("../../tests/samples/0.1.0.xml"), include_str!("../../tests/samples/0.2.0.xml")];
+/// Release 0.5.0 writes these fields in the same way.
+const SAMPLES: &str = include_str!("../../tests/samples/0.3.0.xml");
 
 fn texts(samples: &str, name: &str) -> Vec<String> {
     let samples = Document::parse(samples).unwrap();
@@ -31,69 +31,31 @@ fn values<T: Value>(samples: &str, field: &Field<T>) -> Vec<T> {
 }
 
 #[test]
-fn the_fields_of_the_first_two_releases_keep_their_notation() {
-    for samples in RELEASES {
-        assert_eq!(values(samples, &attributes::OWN_VALUES)[0], attributes::OwnValues::Complete);
-        assert_eq!(values(samples, &cib::KEPT), [cib::DiskReport { request: 4, epochs: (0, 7) }]);
-        assert_eq!(values(samples, &cib::REPORTS), [cib::Reports::Wanted]);
-        assert!(values(samples, &cib::TAKERS)[0].contains(&NodeId(2)));
-        assert!(values(samples, &cib::TIME)[0] > 1_798_000_000);
-        assert_eq!(values(samples, &controller::CLUSTER_FEATURE_SET), ["3.16.1"]);
-        assert_eq!(values(samples, &controller::HAS_STATE), [true]);
-        assert_eq!(values(samples, &fencer::AGE), [0]);
-        assert_eq!(values(samples, &fencer::CLIENT), ["stonith_admin"]);
-        assert_eq!(values(samples, &fencer::CLIENT_NODE), ["nodo2"]);
-        assert_eq!(values(samples, &fencer::CLIENT_USER), ["root"]);
-        assert!(values(samples, &fencer::LOST_SINCE)[0] > 1_798_000_000);
-
-        for field in [remote::IS_FIRST, remote::IS_WATCHED, remote::SBD_RUNS] {
-            assert!(!values(samples, &field)[0]);
-        }
-        for flag in [attributes::REFRESH, cib::HOLD, controller::SUPERVISOR_RESTARTED] {
-            assert_eq!(texts(samples, flag.name), [flag.attribute().1]);
-        }
-        for lineage in texts(samples, cib::LINEAGE.name) {
-            assert_eq!(cib::Ancestors::decode(&lineage), Some(cib::Ancestors::default()));
-        }
-    }
-}
-
-#[test]
-fn the_fields_that_0_2_0_added_are_understood() {
-    let samples = RELEASES[1];
-    assert_eq!(values(samples, &cib::OFFER), [[1, 2, 3].map(NodeId).into()]);
-    assert!(values(samples, &attributes::SET_FOR_OTHERS)[0].is_empty());
-    assert_eq!(texts(samples, cib::WITH_QUORUM.name), [cib::WITH_QUORUM.attribute().1]);
-
-    let accounts = texts(samples, controller::ACCOUNT.name).join(" ");
-    let entries = Vec::<(String, AccountEntry)>::decode(&accounts).unwrap();
-    for (node, entry) in [
-        ("remote1", AccountEntry::Joined),
-        ("nodo1", AccountEntry::Stopped),
-        ("nodo3", AccountEntry::Fenced),
-        ("nodo3", AccountEntry::Seen),
-    ] {
-        assert!(entries.contains(&(node.to_string(), entry)), "{node}");
-    }
-}
-
-#[test]
-fn the_fields_of_0_3_0_keep_their_notation() {
-    let samples = include_str!("../../tests/samples/0.3.0.xml");
+fn the_fields_keep_their_notation() {
+    let samples = SAMPLES;
     let nodes = [NodeId(1), NodeId(2)];
 
     assert_eq!(values(samples, &attributes::OWN_VALUES)[0], attributes::OwnValues::Complete);
     assert!(values(samples, &attributes::SET_FOR_OTHERS)[0].is_empty());
-    assert_eq!(values(samples, &cib::KEPT), [cib::DiskReport { request: 0, epochs: (0, 1) }]);
-    assert_eq!(values(samples, &cib::LINEAGE)[0], cib::Ancestors::default());
+    assert_eq!(values(samples, &cib::KEPT), [cib::DiskReport { epochs: (0, 1) }]);
+    assert!(values(samples, &cib::TIME)[0] > 1_798_000_000);
     assert_eq!(values(samples, &cib::OFFER), [nodes.into()]);
     assert_eq!(values(samples, &cib::REPORTS), [cib::Reports::Wanted]);
     assert_eq!(values(samples, &cib::TAKERS), [nodes.into()]);
     assert_eq!(values(samples, &controller::HAS_STATE), [false, true]);
     assert_eq!(values(samples, &controller::IDS)[0][1], ("nodo2".to_string(), NodeId(2)));
+    assert_eq!(values(samples, &fencer::AGE), [0]);
     assert_eq!(values(samples, &fencer::CLIENT), ["stonith_admin"]);
+    assert_eq!(values(samples, &fencer::CLIENT_NODE), ["nodo1"]);
+    assert_eq!(values(samples, &fencer::CLIENT_USER), ["root"]);
 
-    let entries = values(samples, &controller::ACCOUNT).concat();
+    for lineage in texts(samples, cib::LINEAGE.name) {
+        assert_eq!(cib::Ancestors::decode(&lineage), Some(cib::Ancestors::default()));
+        assert!(lineage.ends_with(&cib::Ancestors::default().encode()));
+    }
+
+    let accounts = texts(samples, controller::ACCOUNT.name).join(" ");
+    let entries = Vec::<(String, AccountEntry)>::decode(&accounts).unwrap();
     for entry in [AccountEntry::Seen, AccountEntry::Joined, AccountEntry::Stopped] {
         assert!(entries.contains(&("nodo2".to_string(), entry)));
     }

@@ -79,7 +79,6 @@ impl HealthWatch {
         let partition = Partition {
             members: members.map(|peer| peer.name.clone()).collect(),
             dc: controller.dc_name().map(str::to_string),
-            has_upstream_dc: controller.is_led_by_foreign(),
         };
         if partition != self.partition && self.inbox.offer(Input::Partition(partition.clone())) {
             self.partition = partition;

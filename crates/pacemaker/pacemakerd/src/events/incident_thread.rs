@@ -27,8 +27,6 @@ const VOTES_INTERVAL_MS: u64 = 3_000;
 /// The pause after an assessment, as a multiple of its duration, and its limit.
 const PAUSE_FACTOR: u64 = 5;
 const PAUSE_MAX_MS: u64 = 20_000;
-/// How long an event takes to reach the log, from which the incidents of an earlier release are converted.
-const CONVERSION_DELAY_MS: u64 = 500;
 /// How long an exit waits for the table to be stored.
 const EXIT_WAIT: Duration = Duration::from_millis(300);
 
@@ -100,7 +98,7 @@ pub fn start(node: String, log: Log, announcer: Announcer) -> (Inbox, Arc<Demand
             assessed: None,
             mask: None,
             last_failed: None,
-            conversion_ms: is_first_start.then_some(0),
+            needs_import: is_first_start,
             tick_ms: 0,
             votes_ms: 0,
             inbox,
@@ -122,8 +120,9 @@ struct Worker {
     mask: Option<Mask>,
     /// The resource whose failure the previous event reported.
     last_failed: Option<String>,
+    /// This node has never kept a table, so its incidents are in the event log.
+    needs_import: bool,
     /// When these are next due.
-    conversion_ms: Option<u64>,
     tick_ms: u64,
     votes_ms: u64,
     inbox: Inbox,
@@ -154,7 +153,9 @@ impl Worker {
         let now = input.as_ref().map_or_else(now, |(now, _)| *now);
 
         match input.map(|(_, input)| input) {
-            Some(Input::Event(entry)) => self.note(now, *entry),
+            Some(Input::Event(entry)) => {
+                self.incidents.handle_event(now, event_store::completed(*entry, &mut self.last_failed));
+            }
             Some(Input::Partition(partition)) => self.incidents.handle_partition(now, partition),
             Some(Input::Configuration { targets, has_acls }) => {
                 self.incidents.handle_targets(targets);
@@ -172,14 +173,14 @@ impl Worker {
             Some(Input::Close(_)) | None => {}
         }
 
-        if self.conversion_ms.is_some_and(|due_ms| due_ms <= now.monotonic_ms) {
-            self.convert();
+        if self.needs_import {
+            self.import();
         }
         if now.monotonic_ms >= self.tick_ms {
             self.tick_ms = now.monotonic_ms + TICK_MS;
             self.incidents.handle_timeout(now);
             self.request_cib(now);
-            // An empty table on the disk would prevent the first conversion.
+            // An empty table on the disk would prevent the import.
             if self.mask.is_some() {
                 self.files.publish(&mut self.incidents);
             }
@@ -187,23 +188,16 @@ impl Worker {
         self.execute();
     }
 
-    fn convert(&mut self) {
+    fn import(&mut self) {
         let Some(mask) = self.mask.clone().map(event_store::with_stored_secrets) else { return };
-        self.conversion_ms = None;
+        self.needs_import = false;
 
         // Release 0.1.0 logged exit reasons without masking them.
         let mut entries = event_store::entries();
         for entry in &mut entries {
             mask.apply_to(entry);
         }
-        self.incidents.handle_converted(legacy::convert(&entries, true), legacy::attempts(&entries));
-    }
-
-    fn note(&mut self, now: Now, entry: Entry) {
-        if self.incidents.follows_earlier_dc() {
-            self.conversion_ms.get_or_insert(now.monotonic_ms + CONVERSION_DELAY_MS);
-        }
-        self.incidents.handle_event(now, event_store::completed(entry, &mut self.last_failed));
+        self.incidents.handle_imported(legacy::import(&entries, true));
     }
 
     /// Asks the event loop for the CIB if this node has become the keeper, or if its facts have changed.
@@ -215,9 +209,6 @@ impl Worker {
             return;
         }
 
-        if self.assessed.is_none() && self.incidents.follows_earlier_dc() {
-            self.conversion_ms = Some(now.monotonic_ms);
-        }
         if now.monotonic_ms >= self.votes_ms {
             self.votes_ms = now.monotonic_ms + VOTES_INTERVAL_MS;
             self.incidents.facts_mut().votes = host::votes();

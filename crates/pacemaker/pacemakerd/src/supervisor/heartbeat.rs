@@ -27,8 +27,7 @@ const SIZE_BYTES: usize = 512;
 pub struct Serving {
     /// `None` while it knows of no DC.
     pub has_upstream_dc: Option<bool>,
-    /// Fencing is disabled. Relevo 0.3 does not write this field.
-    #[serde(default)]
+    /// Fencing is disabled.
     pub restarts_corosync: bool,
 }
 
@@ -44,11 +43,9 @@ pub struct Beat {
     handled_ms: Option<u64>,
     /// The sequence number of the last ring whose events were handled.
     ring: Option<u64>,
-    /// The daemon has been asked to shut down. Relevo 0.2 does not write this field.
-    #[serde(default)]
+    /// The daemon has been asked to shut down.
     pub is_stopping: bool,
-    /// Only the DC has asked for that shutdown. Relevo 0.2 does not write this field.
-    #[serde(default)]
+    /// Only the DC has asked for that shutdown.
     pub is_dismissed: bool,
     /// The daemon is exiting deliberately with this status.
     pub exit: Option<i32>,

@@ -111,7 +111,7 @@ impl Cluster {
         let peers = || pacemaker.controller().peers().filter(|peer| peer.is_running());
         let members: Vec<String> = peers().map(|peer| peer.name.clone()).collect();
         let dc = pacemaker.controller().dc_name().map(str::to_string);
-        let partition = Partition { members: members.iter().cloned().collect(), dc, has_upstream_dc: false };
+        let partition = Partition { members: members.iter().cloned().collect(), dc };
         watch.incidents.handle_partition(now, partition.clone());
         for entry in entries {
             watch.inputs = None;

@@ -1,4 +1,4 @@
-//! Converts the event logs of releases 0.1.0 and 0.2.0, which derived their incidents from the log instead of storing them.
+//! Imports the event logs of releases 0.1.0 and 0.2.0, which derived their incidents from the log instead of storing them.
 
 mod finder;
 #[cfg(test)]
@@ -6,7 +6,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use super::table::{Claim, Delivery, Row, Subject};
+use super::table::{Claim, Delivery, ROWS_MAX, Row, Subject, Table};
 use super::{Incident, Severity};
 use crate::history::Replayed;
 use crate::notification::Attempt;
@@ -15,7 +15,13 @@ use crate::{Entry, Event};
 /// The incidents that those releases show for these entries, with the same ids and with what has been sent about them.
 /// `is_running` tells whether the cluster runs on this node.
 #[must_use]
-pub fn convert(entries: &[Entry], is_running: bool) -> Vec<Row> {
+pub fn import(entries: &[Entry], is_running: bool) -> Table {
+    let mut rows = rows(entries, is_running);
+    rows.drain(..rows.len().saturating_sub(ROWS_MAX));
+    Table { rows, attempts: attempts(entries), ..Table::default() }
+}
+
+fn rows(entries: &[Entry], is_running: bool) -> Vec<Row> {
     let mut attempts: BTreeMap<&str, Vec<&Attempt>> = BTreeMap::new();
     for entry in entries {
         if let Event::Notified(attempt) = &entry.event {
@@ -54,8 +60,7 @@ pub fn convert(entries: &[Entry], is_running: bool) -> Vec<Row> {
 }
 
 /// The latest attempt to notify each target, with its time.
-#[must_use]
-pub fn attempts(entries: &[Entry]) -> BTreeMap<String, (i64, Attempt)> {
+fn attempts(entries: &[Entry]) -> BTreeMap<String, (i64, Attempt)> {
     let mut latest = BTreeMap::new();
     for entry in entries {
         if let Event::Notified(attempt) = &entry.event {

@@ -4,7 +4,7 @@ use crate::history::{Interval, Phase};
 use crate::incident::*;
 
 fn find(entries: &[Entry], is_running: bool) -> Vec<Incident> {
-    convert(entries, is_running).into_iter().map(|row| row.incident).collect()
+    rows(entries, is_running).into_iter().map(|row| row.incident).collect()
 }
 
 fn headlines(text: &str) -> Vec<String> {
@@ -211,7 +211,7 @@ fn a_crash_is_not_resolved_before_the_dc_has_reported() {
 #[test]
 fn an_open_incident_keeps_its_id_and_what_was_sent() {
     let sent = "13000 json {'event':'notified','incident':'i','target':'t','open':true,'failure':null}";
-    let [row] = &convert(&log(&format!("{OPENED}; {sent}")), true)[..] else { panic!() };
+    let [row] = &rows(&log(&format!("{OPENED}; {sent}")), true)[..] else { panic!() };
     assert_eq!((&*row.incident.id, row.deliveries["t"].sent), ("i", Some(Severity::Critical)));
     assert_eq!(attempts(&log(sent))["t"].0, 13_000);
     assert!(row.has(&Subject::Resource("a".into())));

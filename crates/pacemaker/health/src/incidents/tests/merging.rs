@@ -62,22 +62,20 @@ fn tables_are_merged_at_a_join_under_a_dc_that_keeps_none() {
         Incidents::new(now, node.into(), String::new(), stored)
     };
 
-    for has_upstream_dc in [true, false] {
-        // The nodes learn of the DC in either order.
-        for names in [["n1", "n3"], ["n3", "n1"]] {
-            let members = ["n1", "n2", "n3"].map(String::from).into();
-            let partition = Partition { members, dc: Some("n2".into()), has_upstream_dc };
-            let [mut first, mut second] = names.map(with_own_incident);
+    // The nodes learn of the DC in either order.
+    for names in [["n1", "n3"], ["n3", "n1"]] {
+        let members = ["n1", "n2", "n3"].map(String::from).into();
+        let partition = Partition { members, dc: Some("n2".into()) };
+        let [mut first, mut second] = names.map(with_own_incident);
 
-            first.handle_partition(now, partition.clone());
-            exchange(&mut first, &mut second);
-            second.handle_partition(now, partition);
-            exchange(&mut first, &mut second);
+        first.handle_partition(now, partition.clone());
+        exchange(&mut first, &mut second);
+        second.handle_partition(now, partition);
+        exchange(&mut first, &mut second);
 
-            for node in [first, second] {
-                let ids: BTreeSet<&str> = node.table().rows.iter().map(|row| &*row.incident.id).collect();
-                assert_eq!(ids, ["of-n1", "of-n3"].into(), "on {}", node.node);
-            }
+        for node in [first, second] {
+            let ids: BTreeSet<&str> = node.table().rows.iter().map(|row| &*row.incident.id).collect();
+            assert_eq!(ids, ["of-n1", "of-n3"].into(), "on {}", node.node);
         }
     }
 }

@@ -64,8 +64,7 @@ impl Dc {
 
     fn elect(&mut self, incidents: Incidents) {
         self.incidents = incidents;
-        let partition =
-            Partition { members: ["n1".into()].into(), dc: Some("n1".into()), has_upstream_dc: false };
+        let partition = Partition { members: ["n1".into()].into(), dc: Some("n1".into()) };
         self.incidents.handle_partition(self.now, partition);
         let channel = Channel::Script { path: "/t".into() };
         self.incidents.handle_targets(vec![Target {
