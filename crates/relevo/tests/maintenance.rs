@@ -490,5 +490,5 @@ fn enabled_units_are_named() {
     c.ok("nodo1", "pcs resource create daemon systemd:pcsd meta is-managed=false --force --disabled");
     c.ok("nodo2", "systemctl enable pcsd");
     let output = c.run("nodo1", "relevo doctor").1;
-    assert!(output.contains("! the unit pcsd is enabled on nodo2.example.com"), "{output}");
+    assert!(output.contains("! The unit pcsd is enabled on nodo2.example.com"), "{output}");
 }

@@ -97,7 +97,7 @@ fn why(call: &Call) -> Exit {
 
     let args = simulate::why::Args {
         resource: call.operands.first().cloned(),
-        facts: snapshot::incidents::facts(),
+        health: Some(snapshot::live::diagnosed_health),
         mask: snapshot::secrets::masked,
         file: call.parsed(XML_FILE)?,
         json: call.is_json(),

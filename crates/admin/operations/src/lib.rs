@@ -178,6 +178,8 @@ pub enum NodeOperation {
     TestFencing,
     /// Declares the node fenced. The caller has obtained the user's confirmation.
     ConfirmFenced,
+    /// Forgets the attempts to fence the node, so that a repaired device no longer counts as failing.
+    ClearFencingHistory,
     AddFencingLevel {
         level: String,
         devices: Vec<String>,

@@ -50,7 +50,7 @@ fn of_node(operation: &NodeOperation) -> Privilege {
         | N::SetUtilization(_)
         | N::AddFencingLevel { .. }
         | N::RemoveFencingLevel { .. } => Privilege::Configure,
-        N::Fence | N::TestFencing | N::ConfirmFenced => Privilege::Fence,
+        N::Fence | N::TestFencing | N::ConfirmFenced | N::ClearFencingHistory => Privilege::Fence,
         N::Start | N::Stop => Privilege::ControlServices,
         N::Add { .. } | N::Remove => Privilege::ChangeMembership,
     }

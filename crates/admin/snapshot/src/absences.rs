@@ -2,16 +2,16 @@
 
 use base::iso8601::Zone;
 use base::{Text, text};
-use event_log::incident::{FenceCause, Trigger};
-use health::{Facts, FailedStop, Origin, Reason};
+use event_log::incident::FenceCause;
+use health::{Facts, FailedStop, Origin, Problem, Reason};
 use status::Remedy;
 
-use crate::{Finding, Node, NodeKind, NodeState, Severity, Snapshot};
+use crate::{Finding, Node, NodeKind, NodeState, Observation, Severity, Snapshot};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Absence {
     /// It has stopped answering, and is not known to have been fenced.
-    Lost,
+    Lost(Doubt),
     /// It is to be fenced although it has not been lost.
     FencingRequested(FenceCause),
     Fenced {
@@ -23,10 +23,42 @@ pub enum Absence {
     },
 }
 
+/// What is not known of a lost node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Doubt {
+    /// This partition has no quorum, so the other nodes may well be the working cluster.
+    NoQuorum,
+    /// Fencing is disabled. If the node is only cut off, it runs a second copy of a service.
+    SecondCopy,
+    /// Fencing is disabled, so its services may still run.
+    Services,
+    /// Fencing is disabled, but the node can run nothing except addresses.
+    Addresses,
+    UntilFenced,
+}
+
+fn doubt(snapshot: &Snapshot, name: &str) -> Doubt {
+    let has_services = snapshot.health.primitives.values().any(|it| it.is_service);
+    let is_split = |it: &Problem| it.is_possible_split() && it.node.as_deref() == Some(name);
+
+    if snapshot.lacks_quorum() {
+        Doubt::NoQuorum
+    } else if snapshot.health.problems.iter().any(is_split) {
+        Doubt::SecondCopy
+    } else if !snapshot.is_fencing_off {
+        Doubt::UntilFenced
+    } else if has_services && !snapshot.has_only_virtual_ips {
+        Doubt::Services
+    } else {
+        Doubt::Addresses
+    }
+}
+
 /// Gives each missing node its [`Absence`]. One that was shut down, or has never joined, has none.
 pub(crate) fn record(snapshot: &mut Snapshot, facts: &Facts, zone: Zone) {
+    let doubts = Vec::from_iter(snapshot.nodes.iter().map(|it| doubt(snapshot, &it.name)));
     let Snapshot { nodes, health, .. } = snapshot;
-    for node in nodes.iter_mut().filter(|it| !it.state.is_there()) {
+    for (node, doubt) in nodes.iter_mut().zip(doubts).filter(|(it, _)| !it.state.is_there()) {
         let mut problems = health.problems.iter().chain(&health.accepted);
         let is_lost = facts.is_lost(&node.name)
             || problems.any(|it| {
@@ -48,67 +80,33 @@ pub(crate) fn record(snapshot: &mut Snapshot, facts: &Facts, zone: Zone) {
                     .cloned(),
                 cause,
             }),
-            _ if is_lost => Some(Absence::Lost),
+            _ if is_lost => Some(Absence::Lost(doubt)),
             _ if fencing.is_some() && node.state == NodeState::Lost => Some(Absence::FencingRequested(cause)),
             _ => None,
         };
     }
 }
 
-/// Why a node is missing.
-pub(crate) fn describe(snapshot: &Snapshot, name: &str) -> Option<Text> {
-    let node = snapshot.node(name)?;
-    let has_services = snapshot.health.primitives.values().any(|it| it.is_service);
-    let may_be_split =
-        snapshot.health.problems.iter().any(|it| it.is_possible_split() && it.node.as_deref() == Some(name));
-    Some(match node.absence.as_ref()? {
-        Absence::Fenced { by, time, cause, .. } => text!(
-            "{name} was fenced by {by} at {time} ({cause})",
-            "{by} hizo el fencing de {name} el {time} ({cause:#})"
-        ),
-        // The other nodes may well be the working cluster.
-        Absence::Lost if snapshot.lacks_quorum() => {
-            text!("this partition has no contact with {name}", "esta partición no tiene contacto con {name}")
-        }
-        Absence::Lost if may_be_split => text!(
-            "node {name} was lost, and was not fenced because fencing is disabled; if it is only cut off, \
-             repair the network, or else power it off and run pcs stonith confirm {name}",
-            "se perdió el nodo {name}, y no hubo fencing porque está deshabilitado; si solo está aislado, \
-             repare la red, o apáguelo y ejecute pcs stonith confirm {name}"
-        ),
-        Absence::Lost if snapshot.is_fencing_off && has_services && !snapshot.has_only_virtual_ips => text!(
-            "node {name} was lost, and was not fenced because fencing is disabled; \
-             any services that it ran may still be running there too",
-            "se perdió el nodo {name}, y no hubo fencing porque está deshabilitado; \
-             los servicios que ejecutaba pueden seguir activos también allí"
-        ),
-        Absence::Lost if snapshot.is_fencing_off => text!(
-            "node {name} was lost, and was not fenced because fencing is disabled",
-            "se perdió el nodo {name}, y no hubo fencing porque está deshabilitado"
-        ),
-        Absence::Lost => Trigger::NodeLost { nodes: vec![name.into()], quorum_lost: false }.describe(),
-        Absence::FencingRequested(cause) => {
-            Trigger::Fencing { node: name.into(), cause: cause.clone() }.describe()
-        }
-    })
-}
+/// Why a node is missing, after the failed stop for which it was fenced.
+pub(crate) fn observations(snapshot: &Snapshot, name: &str) -> Vec<Observation> {
+    let Some(absence) = snapshot.node(name).and_then(|it| it.absence.clone()) else { return Vec::new() };
 
-/// What the agent reported of the stop for which a node was fenced.
-pub(crate) fn describe_failed_stop(snapshot: &Snapshot, name: &str) -> Option<Text> {
-    let Some(Absence::Fenced { failed_stop: Some(stop), .. }) = &snapshot.node(name)?.absence else {
-        return None;
-    };
-    let id = &stop.resource;
-    let words = event_log::one_line(&stop.reason);
-    Some(text!(
-        "stop of {id} failed on {name}: {words}",
-        "la operación stop de {id} falló en {name}: {words}"
-    ))
+    let mut found = Vec::new();
+    if let Absence::Fenced { failed_stop: Some(stop), .. } = &absence {
+        found.push(Observation::Failure {
+            resource: stop.resource.clone(),
+            node: name.into(),
+            operation: "stop".into(),
+            words: event_log::one_line(&stop.reason),
+        });
+    }
+    found.push(Observation::Absence { node: name.into(), absence });
+    found
 }
 
 pub(crate) fn remedy(snapshot: &Snapshot, name: &str) -> Remedy {
     match snapshot.node(name).and_then(|it| it.absence.as_ref()) {
-        Some(Absence::Lost) => Remedy::RestoreNode(name.into()),
+        Some(Absence::Lost(_)) => Remedy::RestoreNode(name.into()),
         Some(Absence::Fenced { failed_stop: Some(_), .. }) => Remedy::RepairNode(name.into()),
         _ => Remedy::StartNode(name.into()),
     }

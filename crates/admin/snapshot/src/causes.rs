@@ -8,7 +8,8 @@ use simulate::why::{ReasonKind, Roots};
 use status::Remedy;
 
 use crate::{
-    Cause, CheckState, Code, Finding, Node, NodeState, Severity, Snapshot, State, absences, evidence, risks,
+    CheckState, Code, Finding, Node, NodeState, Observation, Severity, Snapshot, State, absences, evidence,
+    risks,
 };
 
 /// The most reports of agents in the explanation of a problem.
@@ -46,7 +47,7 @@ pub(crate) fn stopped(snapshot: &Snapshot, schedule: &Schedule, found: &mut [Fin
         let names = own.join(", ");
         let summary = text!("{names} cannot run", "no es posible ejecutar {names}");
         let mut finding = Finding {
-            cause: Some(Cause::Scheduler(root.kind.clone())),
+            cause: Some(Observation::Scheduler(root.kind.clone())),
             resources: [&own[..], &dependents].concat(),
             dependents,
             is_warning: false,
@@ -98,13 +99,10 @@ pub(crate) fn name_check(finding: &mut Finding, snapshot: &Snapshot) {
         snapshot.health.primitives.get(&finding.subject).is_some_and(|it| it.place.may_run_elsewhere);
     if may_run_elsewhere && finding.code == Code::Stopped {
         let node = check.node.as_deref().unwrap_or_default();
-        finding.cause = Some(Cause::Reported(text!(
-            "{node} is cut off, and the service may be running on another node",
-            "{node} está aislado y el servicio puede estar activo en otro nodo"
-        )));
+        finding.cause = Some(Observation::CutOff { node: node.into() });
         finding.remedy = Some(check_remedy(check, snapshot));
     } else if let Some(ReasonKind::Check(_)) = finding.reason() {
-        finding.cause = Some(Cause::Reported(check.describe()));
+        finding.cause = Some(Observation::Check(Box::new(check.clone())));
         finding.remedy = Some(check_remedy(check, snapshot));
         finding.is_repeat |= finding.code != Code::Stopped;
     }
@@ -216,6 +214,7 @@ pub(crate) fn explain(
         evidence::add(snapshot, finding);
         offer_standby_node(snapshot, trials, finding);
     }
+    crate::rolling::keep_node_drained(findings);
 
     let mut causes = Vec::new();
     let mut symptoms = Vec::new();
@@ -262,14 +261,9 @@ fn offer_standby_node(snapshot: &Snapshot, trials: &Trials<'_>, finding: &mut Fi
     let Some(node) = nodes.iter().find(|it| snapshot.node(it).is_some_and(is_standby)) else { return };
 
     // Whether that instance could be promoted is known only once its agent has set a score.
-    let service = match problem.reason {
-        Reason::NoPrimary => text!("an instance of {id}", "una instancia de {id}"),
-        _ => id.into(),
-    };
-    finding.evidence.push(text!(
-        "{node} could run {service}, but is in standby (to end that: relevo drain {node} --undo)",
-        "{node} podría ejecutar {service:#}, pero está en standby (para sacarlo: relevo drain {node} --undo)"
-    ));
+    let is_instance = problem.reason == Reason::NoPrimary;
+    finding.evidence.push(Observation::Spare { resource: id.clone(), node: node.clone(), is_instance });
+
     // A repair remains the next step, but a mere query does not end the outage.
     if matches!(
         finding.remedy,
@@ -286,7 +280,8 @@ fn explanation(
     finding: &Finding,
     is_independent: bool,
 ) -> Option<String> {
-    let mut parts: Vec<String> = finding.evidence.iter().take(EVIDENCE_MAX).map(Text::to_string).collect();
+    let mut parts: Vec<String> =
+        finding.evidence.iter().take(EVIDENCE_MAX).map(Observation::to_string).collect();
     let has_evidence = !parts.is_empty();
     if finding.evidence.len() > EVIDENCE_MAX {
         parts.push(format!("{} more: relevo status", finding.evidence.len() - EVIDENCE_MAX));
@@ -381,7 +376,10 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
     };
     let subject = problem.resource.as_deref().or(problem.node.as_deref()).unwrap_or_default();
     let mut finding = Finding {
-        cause: problem.detail.as_ref().map(|detail| Cause::Reported(one_line(detail).into())),
+        cause: problem
+            .detail
+            .as_ref()
+            .map(|detail| Observation::Detail { node: problem.node.clone(), words: one_line(detail) }),
         is_warning: false,
         ..Finding::notice(code, subject, problem.summary(), remedy(problem, snapshot))
     };
@@ -390,10 +388,10 @@ fn of_problem(problem: &Problem, snapshot: &Snapshot, trials: &Trials<'_>) -> Fi
         && problem.detail.is_none();
     let standby = snapshot.nodes.iter().find(|it| it.state == NodeState::Standby).map(|it| &it.name);
     if let Some(node) = standby.filter(|_| lacks_node && problem.origin == Origin::Expected) {
-        finding.cause = Some(Cause::Reported(text!("{node} is in standby", "{node} está en standby")));
+        finding.cause = Some(Observation::Standby { node: node.clone() });
         finding.remedy = Some(Remedy::EndStandby(node.clone()));
     } else if lacks_node && let Some(reason) = failover_obstacle(problem, &snapshot.health, trials) {
-        finding.cause = Some(Cause::Scheduler(reason.kind));
+        finding.cause = Some(Observation::Scheduler(reason.kind));
         finding.remedy = reason.remedy.or(finding.remedy);
     } else if problem.reason == Reason::NotRunning
         && snapshot.resource(subject).is_some_and(|it| !it.is_managed && !snapshot.is_maintenance)
@@ -451,13 +449,6 @@ fn failover_obstacle(
     simulate::why::obstacle(&trial.schedule, id).filter(|it| !matches!(it.kind, ReasonKind::AllNodes(_)))
 }
 
-pub(crate) fn wait() -> Remedy {
-    Remedy::Manual(text!(
-        "wait; the operation is still within its timeout",
-        "espere; la operación aún no ha agotado su timeout"
-    ))
-}
-
 /// The remedy for a problem that neither the scheduler nor a warning explains.
 fn remedy(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
     let node = problem.node.as_deref().unwrap_or_default();
@@ -473,11 +464,18 @@ fn remedy(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
         (_, Some(id)) if is_fault && problem.detail.is_some() && !node.is_empty() => {
             Remedy::CleanUpResource(id)
         }
-        (_, Some(_)) if is_in_progress(problem, snapshot) => wait(),
+        (_, Some(_)) if is_in_progress(problem, snapshot) => return None,
         (_, Some(id)) => Remedy::ExplainResource(id),
         (Reason::NodeOffline | Reason::PossibleSplit { .. }, _) => Remedy::StartNode(node.into()),
         (Reason::NodeUnclean, _) if problem.detail.is_some() => Remedy::FenceNode(node.into()),
-        (Reason::NodeUnhealthy, _) => Remedy::ShowHealthAttributes,
+        (Reason::NodeUnhealthy, _) => match snapshot.node(node)? {
+            Node { state: NodeState::StandbyOnFail, .. } => Remedy::ShowMembers,
+            Node { has_bad_health: true, .. } => Remedy::ShowHealthAttributes,
+            _ => Remedy::Manual(text!(
+                "check the network between {node} and the hosts that it pings",
+                "revise la red entre {node} y los equipos a los que hace ping"
+            )),
+        },
         (Reason::NoQuorum | Reason::LastVote, _) => Remedy::ShowQuorum,
         (Reason::LinkDown { peer, .. }, _) => Remedy::Manual(text!(
             "check the cables and switches between {node} and {peer}",

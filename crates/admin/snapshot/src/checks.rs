@@ -2,7 +2,7 @@
 
 use base::{Text, text};
 use cib_model::resource::Resource;
-use cib_model::vip::{GAIN_FAILURE, Impairment, Level, Part, VirtualIp, impairment_attribute};
+use cib_model::vip::{Impairment, Level, Part, VirtualIp, impairment_attribute};
 use scheduler::observed::NodeState;
 
 /// Later variants are worse.
@@ -51,8 +51,7 @@ pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str, observed: &NodeState) 
                 observed.attribute(&impairment_attribute(found.check)).and_then(|rank| rank.parse().ok());
             // The first failures are only a warning, which has no rank.
             let has_failed_gain = rank == Some(Impairment::GainFails as u8)
-                || state == CheckState::Uncertain
-                    && found.warning.is_some_and(|it| it.starts_with(GAIN_FAILURE));
+                || (state == CheckState::Uncertain && event_log::health::has_failed_gain(&found));
             let failed_hook = vip.parts(Part::Hook).next().filter(|_| has_failed_gain);
             let target =
                 if failed_hook.is_some() { Some("--on-gain".into()) } else { target(check.resource) };

@@ -1,17 +1,20 @@
 //! Arranges the present findings in blocks: one for each service, group or chain of dependents.
 //!
 //! A block says what is wrong, why, and what to do next. It takes nothing from an incident but a reference to it, and the
-//! configuration change that preceded it.
+//! configuration change that preceded it. This is the only diagnosis: `--check`, `relevo why` and alerts quote these blocks.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use base::{Text, text};
+use event_log::diagnosis::{Block, CAUSES_MAX};
 use event_log::incident::{Incident, failing_everywhere, name_services};
-use health::{Level, Origin, Problem, Reason};
+use health::{Diagnosed, Level, Origin, Problem, Reason};
 use status::Remedy;
 
-use crate::{Cause, Code, Failure, Finding, Severity, Snapshot, causes, evidence};
+use crate::{Code, Failure, Finding, Observation, Severity, Snapshot, evidence, wording};
+
+const STEPS_MAX: usize = 3;
 
 /// One block of a screen.
 #[derive(Debug)]
@@ -19,13 +22,17 @@ pub struct Topic<'a> {
     pub severity: Severity,
     /// What is wrong.
     pub title: Text,
+    /// The title says no more than which services do not work.
+    is_outage: bool,
+    /// Those of the health that it shows.
+    pub problems: Vec<&'a Problem>,
     /// Why, beginning with what agents and checks have reported.
-    pub causes: Vec<Cause>,
+    pub causes: Vec<Observation>,
     /// The latest of the failed operations among the causes, with the id of its resource.
     pub failure: Option<(&'a str, &'a Failure)>,
-    /// `None` if there is nothing to do.
-    pub remedy: Option<Remedy>,
-    /// The finding whose remedy that is.
+    /// One for each fault that needs a repair.
+    pub steps: Vec<Remedy>,
+    /// The finding with the first step.
     pub lead: Option<&'a Finding>,
     /// The most severe of the open incidents that record its problems.
     pub incident: Option<&'a Incident>,
@@ -38,9 +45,11 @@ impl Topic<'_> {
         Topic {
             severity,
             title,
+            is_outage: false,
+            problems: Vec::new(),
             causes: Vec::new(),
             failure: None,
-            remedy: None,
+            steps: Vec::new(),
             lead: None,
             incident: None,
             is_remark: false,
@@ -50,6 +59,26 @@ impl Topic<'_> {
     /// Whether it is only a risk, which does not lower the health.
     pub fn is_warning(&self) -> bool {
         self.severity == Severity::Notice
+    }
+
+    /// The topic in words.
+    pub fn block(&self) -> Block {
+        let mut block = Block {
+            title: self.title.clone(),
+            is_urgent: self.severity >= Severity::Serious,
+            is_outage: self.is_outage,
+            causes: self.causes.iter().take(CAUSES_MAX).map(Observation::to_cause).collect(),
+            omitted_causes: self.causes.len().saturating_sub(CAUSES_MAX),
+            failure: self.failure.map(|(id, it)| (id.into(), it.node.clone())),
+            steps: self.steps.iter().map(wording::step).collect(),
+            last_resort: self.lead.and_then(|it| it.last_resort.as_ref()).map(wording::step),
+            marks: self.causes.iter().filter_map(Observation::mark).collect(),
+            errors: self.failure.map(|(_, it)| it.stderr.clone()).unwrap_or_default(),
+            change: self.incident.and_then(Incident::suspect_change).cloned(),
+            ..Block::default()
+        };
+        block.add_problems(&self.problems);
+        block
     }
 }
 
@@ -82,6 +111,19 @@ impl Snapshot {
         topics.extend(self.barred_resources());
         topics.sort_by_key(|it| (Reverse(it.severity), it.is_remark));
         topics
+    }
+
+    /// The blocks that lower the health.
+    pub(crate) fn diagnosis(&self) -> Vec<Diagnosed> {
+        let mut all = Vec::new();
+        for mut topic in self.digest().into_iter().filter(|it| !it.problems.is_empty()) {
+            topic.causes.retain(|it| !it.is_fleeting());
+            all.push(Diagnosed {
+                problems: topic.problems.iter().copied().cloned().collect(),
+                block: topic.block(),
+            });
+        }
+        all
     }
 
     /// The incidents to which no block refers. Those that have ended are of interest only while nothing else is wrong.
@@ -120,7 +162,6 @@ impl Snapshot {
     }
 
     fn topic<'a>(&'a self, mut findings: Vec<&'a Finding>) -> Option<Topic<'a>> {
-        // An alert takes its step from the most urgent problem too.
         let urgency = |own: &Problem| self.health.problems.iter().position(|it| it.is_like(own));
         findings.sort_by_cached_key(|finding| {
             let rank = finding.problems.iter().filter_map(urgency).min();
@@ -136,6 +177,8 @@ impl Snapshot {
             return Some(Topic { is_remark: true, ..Topic::new(Severity::Notice, title) });
         }
 
+        let problems = findings.iter().flat_map(|it| &it.problems).collect();
+
         // That the remaining votes are few is a consequence of an absent node, and not one of its causes.
         let risks_quorum = findings.extract_if(1.., |it| it.code == Code::LastVote).count() > 0;
         let outage = self.outage(&findings);
@@ -147,7 +190,7 @@ impl Snapshot {
             );
         }
 
-        let lead = findings.iter().copied().find(|it| it.remedy.is_some() || it.last_resort.is_some());
+        let lead = findings.iter().copied().find(|it| it.remedy.is_some());
         let failures = findings.iter().filter_map(|it| it.latest_failure.as_ref());
         let incidents =
             self.incidents.iter().filter(|incident| findings.iter().any(|it| it.is_part_of(incident)));
@@ -156,7 +199,9 @@ impl Snapshot {
             causes: self.causes(&findings, outage.is_some()),
             title,
             failure: failures.max_by_key(|(_, it)| it.at_s).map(|(id, failure)| (id.as_str(), failure)),
-            remedy: lead.and_then(|it| it.remedy.clone()).filter(|it| *it != causes::wait()),
+            is_outage: outage.is_some(),
+            problems,
+            steps: steps(&findings),
             lead: lead.or(Some(first)),
             incident: incidents.max_by_key(|it| (it.severity(), it.began_ms)),
             is_remark: false,
@@ -193,26 +238,27 @@ impl Snapshot {
     }
 
     /// Unless the block has an outage as its title, it has the summary of the first finding.
-    fn causes(&self, findings: &[&Finding], is_outage: bool) -> Vec<Cause> {
+    fn causes(&self, findings: &[&Finding], is_outage: bool) -> Vec<Observation> {
         let evidence = findings.iter().flat_map(|it| &it.evidence);
-        let mut causes: Vec<Cause> = evidence.cloned().map(Cause::Reported).collect();
+        let mut causes: Vec<Observation> = evidence.cloned().collect();
 
         for (index, finding) in findings.iter().enumerate() {
             let cause = finding.further_cause().cloned();
+            let with_summary = |cause: Option<Observation>| Observation::Finding {
+                summary: self.summary(finding),
+                cause: cause.map(Box::new),
+            };
             let only_stopped = finding.problems.iter().all(|it| it.reason == Reason::NotRunning);
             let is_recovering = finding.problems.iter().all(|it| it.origin == Origin::Transition);
             match cause {
                 // The scheduler's reason refers to its summary with "it" and "there", so it cannot follow other lines alone.
-                Some(Cause::Scheduler(_)) if !causes.is_empty() => {
-                    causes.extend(cause.map(|it| Cause::Of(self.summary(finding), Box::new(it))));
-                }
+                Some(Observation::Scheduler(_)) if !causes.is_empty() => causes.push(with_summary(cause)),
                 _ if index == 0 && !is_outage => causes.extend(cause),
                 // Without quorum, every missing node waits for fencing.
                 _ if finding.code == Code::Fencing && self.lacks_quorum() => {}
                 _ if only_stopped && is_recovering => {}
-                Some(cause) => causes.push(Cause::Of(self.summary(finding), Box::new(cause))),
                 None if only_stopped || !finding.evidence.is_empty() => {}
-                None => causes.push(Cause::Reported(self.summary(finding))),
+                _ => causes.push(with_summary(cause)),
             }
         }
 
@@ -233,7 +279,7 @@ impl Snapshot {
             let failures = evidence::barring_failures(self, resource);
             let Some(latest) = failures.iter().copied().max_by_key(|it| it.at_s) else { continue };
 
-            let has_evidence = |it: &Finding| it.evidence.contains(&evidence::describe(id, latest));
+            let has_evidence = |it: &Finding| it.evidence.contains(&Observation::of_failure(id, latest));
             let has_cleanup = |it: &Finding| it.remedy == Some(Remedy::CleanUpResource(id.into()));
             let mut known = self.distinct_findings().chain(&self.silenced_findings);
             if known.any(|it| has_evidence(it) || has_cleanup(it)) {
@@ -244,9 +290,9 @@ impl Snapshot {
             let names = Text::list(&Vec::from_iter(&nodes));
             let title = text!("{id} cannot run on {names}", "No es posible ejecutar {id} en {names:#}");
             topics.push(Topic {
-                causes: failures.iter().map(|it| Cause::Reported(evidence::describe(id, it))).collect(),
+                causes: failures.iter().map(|it| Observation::of_failure(id, it)).collect(),
                 failure: Some((id, latest)),
-                remedy: Some(evidence::repair(id, nodes)),
+                steps: vec![evidence::repair(id, nodes)],
                 ..Topic::new(Severity::Notice, title)
             });
         }
@@ -280,4 +326,22 @@ impl Snapshot {
     fn name_services<'a>(&'a self, ids: impl Iterator<Item = &'a str>) -> Text {
         name_services(ids, |id| self.health.primitives.get(id).map(|it| &it.place))
     }
+}
+
+/// The step of the most urgent finding, and the repair of each further fault.
+fn steps(findings: &[&Finding]) -> Vec<Remedy> {
+    // Nothing else can be repaired until then, and a cleanup would erase the failure for which a node is being fenced.
+    let is_held_up = findings.iter().any(|it| matches!(it.code, Code::Fencing | Code::NoQuorum));
+
+    let mut steps: Vec<Remedy> = Vec::new();
+    for finding in findings {
+        let Some(remedy) = &finding.remedy else { continue };
+        let is_fault = finding.problems.iter().any(|it| it.origin == Origin::Fault);
+        let is_repair = is_fault && !is_held_up && !matches!(remedy, Remedy::ExplainResource(_));
+        if steps.is_empty() || (is_repair && !steps.iter().any(|it| it.has_effect_of(remedy))) {
+            steps.push(remedy.clone());
+        }
+    }
+    steps.truncate(STEPS_MAX);
+    steps
 }

@@ -5,17 +5,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use base::{Text, text};
-use event_log::one_line;
 use health::{Health, Origin, Problem, Reason};
 use status::Remedy;
 
-use crate::{Code, Failure, Finding, Resource, Snapshot, absences};
+use crate::{Code, Failure, Finding, Observation, Resource, Snapshot, absences};
 
 pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
     for node in finding.problems.iter().filter(|it| it.is_missing_node()).flat_map(|it| &it.node) {
-        finding.evidence.extend(absences::describe_failed_stop(snapshot, node));
-        finding.evidence.extend(absences::describe(snapshot, node));
+        finding.evidence.extend(absences::observations(snapshot, node));
     }
 
     let mut failures: Vec<(&str, &Failure)> = Vec::new();
@@ -33,7 +30,7 @@ pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
             failures.push(failure);
         }
     }
-    finding.evidence.extend(failures.iter().map(|(id, failure)| describe(id, failure)));
+    finding.evidence.extend(failures.iter().map(|(id, failure)| Observation::of_failure(id, failure)));
 
     let Some(&(id, latest)) = failures.first() else { return };
     finding.latest_failure = Some((id.into(), latest.clone()));
@@ -44,18 +41,6 @@ pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
     if needs_repair(finding, id) && nodes.iter().all(|node| is_there(snapshot, node)) {
         finding.remedy = Some(repair(id, nodes));
     }
-}
-
-pub(crate) fn describe(id: &str, failure: &Failure) -> Text {
-    let Failure { operation, node, .. } = failure;
-    let (operation, words) = match &failure.start_failure {
-        Some(words) => ("start", one_line(words)),
-        None => (operation.as_str(), one_line(&failure.text)),
-    };
-    text!(
-        "{operation} of {id} failed on {node}: {words}",
-        "la operación {operation} de {id} falló en {node}: {words}"
-    )
 }
 
 pub(crate) fn repair(id: &str, nodes: BTreeSet<&str>) -> Remedy {

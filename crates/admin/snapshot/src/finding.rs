@@ -10,7 +10,7 @@ use serde::{Serialize, Serializer};
 use simulate::why::ReasonKind;
 use status::Remedy;
 
-use crate::Failure;
+use crate::{Failure, Observation};
 
 /// Later variants are more urgent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -25,15 +25,6 @@ pub enum Severity {
     Down,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Cause {
-    Scheduler(ReasonKind),
-    /// What an agent, a check or a daemon has said.
-    Reported(Text),
-    /// A further finding of a block: its summary and its cause.
-    Of(Text, Box<Cause>),
-}
-
 /// `Display` gives the summary and the cause in English.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
@@ -42,9 +33,9 @@ pub struct Finding {
     pub subject: String,
     pub severity: Severity,
     pub summary: Text,
-    pub cause: Option<Cause>,
+    pub cause: Option<Observation>,
     /// What agents have reported, the latest first, and what has happened to missing nodes.
-    pub evidence: Vec<Text>,
+    pub evidence: Vec<Observation>,
     /// The latest of those reports, with the id of its resource.
     pub latest_failure: Option<(String, Failure)>,
     pub remedy: Option<Remedy>,
@@ -104,7 +95,7 @@ impl Finding {
 
     /// The scheduler's reason, if that is the cause.
     pub fn reason(&self) -> Option<&ReasonKind> {
-        let Some(Cause::Scheduler(reason)) = &self.cause else { return None };
+        let Some(Observation::Scheduler(reason)) = &self.cause else { return None };
         Some(reason)
     }
 
@@ -119,16 +110,15 @@ impl Finding {
     }
 
     /// The cause, unless it only repeats a failure that is among the evidence.
-    pub(crate) fn further_cause(&self) -> Option<&Cause> {
-        let is_failure = |cause: &Cause| match cause {
-            Cause::Scheduler(reason) => matches!(reason, ReasonKind::Failure { .. }),
-            Cause::Reported(text) => {
-                let failures = self.problems.iter().filter(|it| it.node.is_some()).flat_map(|it| &it.detail);
-                failures.map(|it| event_log::one_line(it)).any(|it| it == text.english)
-            }
-            Cause::Of(..) => false,
-        };
-        self.cause.as_ref().filter(|it| self.latest_failure.is_none() || !is_failure(it))
+    pub(crate) fn further_cause(&self) -> Option<&Observation> {
+        let is_failure = matches!(
+            self.cause,
+            Some(
+                Observation::Scheduler(ReasonKind::Failure { .. })
+                    | Observation::Detail { node: Some(_), .. }
+            )
+        );
+        self.cause.as_ref().filter(|_| self.latest_failure.is_none() || !is_failure)
     }
 
     /// Whether an open incident reports the same fault.
@@ -147,17 +137,8 @@ impl Finding {
     pub fn line(&self) -> String {
         let mut line = self.with_dependents();
         line.extend(self.remedy.as_ref().map(|remedy| format!(". Next: {remedy}")));
+        line.extend(self.last_resort.as_ref().map(|remedy| format!(". Or: {remedy}")));
         line
-    }
-}
-
-impl fmt::Display for Cause {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Cause::Scheduler(reason) => reason.fmt(f),
-            Cause::Reported(text) => text.fmt(f),
-            Cause::Of(summary, cause) => write!(f, "{summary}: {cause}"),
-        }
     }
 }
 

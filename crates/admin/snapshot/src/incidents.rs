@@ -113,8 +113,7 @@ pub fn status_lines(snapshot: &Snapshot) -> Vec<String> {
             let last = &errors[errors.len().saturating_sub(ERROR_LINES_MAX)..];
             lines.extend(last.iter().map(|line| format!("  > {}", one_line(line))));
         }
-        let brief = incident.brief(now_ms);
-        lines.extend(brief.next.map(|step| format!("  Next: {}", one_line(&step))));
+        lines.extend(incident.next_steps().iter().map(|step| format!("  Next: {}", one_line(step))));
         lines.push(format!("  Details: relevo incidents {}", incident.id));
     }
     if open.len() > SHOWN_MAX {

@@ -18,17 +18,21 @@ pub mod live;
 pub mod log_files;
 mod missing_agents;
 mod nodes;
+mod observation;
 mod resources;
 pub mod ring_settings;
 mod risks;
+pub mod rolling;
 pub mod secrets;
+pub mod units;
 mod virtual_ips;
 mod warnings;
+mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-pub use absences::Absence;
+pub use absences::{Absence, Doubt};
 use base::iso8601::Zone;
 pub use checks::{Check, CheckState};
 use cib_model::nvset::{self, NvSet, SetKind};
@@ -39,17 +43,18 @@ pub use digest::Topic;
 use event_log::incident::Incident;
 use event_log::notification::{Attempt, Target};
 pub use events::{Change, Event, EventKind};
-pub use finding::{Cause, Finding, Severity};
+pub use finding::{Finding, Severity};
 pub use health;
 pub use health::keys::{self, Code, Key, Scope, Silenced};
 use health::{Health, Trials};
 pub use nodes::{Link, Node, NodeKind, NodeState};
+pub use observation::Observation;
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
 pub use ring_settings::{DeviceTimeouts, RingSettings};
 use scheduler::{ClusterState, Schedule, Settings, schedule};
 use serde::{Serialize, Serializer};
+use status::Protection;
 use status::protection::Verdict;
-use status::{Protection, Remedy};
 pub use warnings::{configuration_errors, risky_devices};
 use xml::{Document, Element};
 
@@ -218,6 +223,7 @@ pub struct Outside {
     pub fencing: status::fencing::Known,
     /// The name of this node, if the cluster does not start at boot on it.
     pub stays_off: Option<String>,
+    pub enabled_units: Vec<units::EnabledUnit>,
     /// This node's event log. Only for users who may read the whole CIB.
     pub log_entries: Vec<event_log::Entry>,
     pub published: incidents::Published,
@@ -298,6 +304,7 @@ impl Snapshot {
         resources::give_reasons(&mut self.resources, schedule);
         resources::give_health(&mut self.resources, &self.health);
         self.find(cluster, schedule, &trials, outside);
+        self.health.diagnosis = Some(self.diagnosis());
     }
 
     /// Whether this partition is without a quorum that its resources may need.
@@ -372,6 +379,8 @@ impl Snapshot {
         found.extend(warnings::management(self, cluster));
         found.extend(warnings::hosts(self, cluster));
         found.extend(warnings::left_overs(self));
+        found.extend(rolling::finding(cib));
+        found.extend(outside.enabled_units.iter().map(units::EnabledUnit::finding));
         found.extend(hazards::find(cluster, ring, &hazards::published(cluster)));
         found.extend(ring.and_then(|ring| warnings::fence_race(cluster, ring)));
         found.extend(ring.and_then(|ring| hazards::waits_needlessly(cluster, ring)));
@@ -412,12 +421,12 @@ impl Snapshot {
     /// The findings without those that repeat the cause or the remedy of a more urgent one.
     pub fn distinct_findings(&self) -> impl Iterator<Item = &Finding> {
         let is_cured = |notice: &Finding| {
-            let Some(command) = notice.remedy.as_ref().map(Remedy::command) else { return false };
+            let Some(remedy) = &notice.remedy else { return false };
             let urgent = self.findings.iter().filter(|it| it.severity > Severity::Notice);
             notice.severity == Severity::Notice
-                && urgent.flat_map(|it| &it.remedy).any(|it| it.command() == command)
+                && urgent.flat_map(|it| &it.remedy).any(|it| it.has_effect_of(remedy))
         };
-        self.findings.iter().filter(move |it| !it.is_repeat && !is_cured(it))
+        self.findings.iter().filter(move |it| it.code == Code::Rolling || (!it.is_repeat && !is_cured(it)))
     }
 
     /// Finds a resource at any depth.

@@ -13,11 +13,11 @@ use health::Health;
 use pacemaker_client::{Error, Overview, Place};
 
 use crate::incidents::Published;
-use crate::{Finding, Host, Link, Outside, RingSettings, Silenced, Snapshot, Votes};
+use crate::{Finding, Host, Link, Outside, RingSettings, Silenced, Snapshot, Votes, units};
 
 /// The client name that the fencer sees.
 const CLIENT: &str = "relevo";
-/// For how long it is cached whether the cluster starts at boot, because each query starts a process.
+/// For how long it is cached what starts at boot, because each query starts a process.
 const BOOT_CACHE_TIME: Duration = Duration::from_secs(5);
 
 /// Facts that are not in the CIB.
@@ -35,6 +35,7 @@ pub struct Facts {
     pub conf_error: Option<String>,
     /// Whether the cluster starts at boot, if that is known.
     pub starts_at_boot: Option<bool>,
+    pub enabled_units: Vec<units::EnabledUnit>,
     pub fencing: status::fencing::Known,
     pub log_entries: Vec<event_log::Entry>,
     pub published: Published,
@@ -61,6 +62,7 @@ impl Facts {
             votes: self.votes,
             ring: self.ring,
             stays_off: (self.starts_at_boot == Some(false)).then(|| self.here.clone()),
+            enabled_units: self.enabled_units.clone(),
             fencing: self.fencing.clone(),
             log_entries: self.log_entries.clone(),
             published: self.published.clone(),
@@ -98,6 +100,18 @@ fn starts_at_boot() -> Option<bool> {
     Some(starts)
 }
 
+fn enabled_units(cib: &xml::Document, here: &str) -> Vec<units::EnabledUnit> {
+    static KNOWN: Mutex<Option<(Instant, Vec<units::EnabledUnit>)>> = Mutex::new(None);
+    let Ok(mut known) = KNOWN.lock() else { return Vec::new() };
+
+    known.take_if(|(at, _)| at.elapsed() >= BOOT_CACHE_TIME);
+    let (_, enabled) = known.get_or_insert_with(|| (Instant::now(), units::enabled(cib, here)));
+    // ACLs may hide a resource from this viewer.
+    let visible =
+        enabled.iter().filter(|it| cib_model::resource::Resource::find(cib, &it.resource).is_some());
+    visible.cloned().collect()
+}
+
 /// The warning about a missing fencing delay for this CIB and the local corosync.conf, unless it is silenced.
 pub fn fence_race(cib: &xml::Document) -> Option<Finding> {
     // Larger clusters are spared the reading of the CIB.
@@ -118,6 +132,12 @@ pub fn health(cib: xml::Document, mut facts: health::Facts) -> Result<Health, sc
     let schedule = scheduler::schedule(crate::secrets::masked(cib.into()), &settings)?;
     facts.fencing_gap = status::protection::fencing_gap(&schedule.state);
     Ok(Health::of(&schedule, &facts))
+}
+
+/// The health for a schedule of the running cluster, with the blocks of its status.
+pub fn diagnosed_health(schedule: &scheduler::Schedule) -> Health {
+    let outside = Outside { votes: votes(), published: Published::read(), ..Outside::now() };
+    Snapshot::of_schedule(schedule, &outside).health
 }
 
 /// The kernel's name of this host.
@@ -213,7 +233,9 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
     let log_entries = if overview.is_some() { crate::log_files::latest() } else { Vec::new() };
     let cluster_name = conf.cluster_name().unwrap_or_default().to_string();
     let ring = conf_error.is_none().then(|| RingSettings::of(&conf));
+    let enabled_units = overview.map(|it| enabled_units(&it.cib, &here)).unwrap_or_default();
     Some(Facts {
+        enabled_units,
         cluster_name,
         nodes,
         hosts,

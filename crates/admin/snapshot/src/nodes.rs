@@ -67,6 +67,9 @@ pub struct Node {
     /// Whether standby is set, even if the node is offline.
     pub is_standby: bool,
     pub is_maintenance: bool,
+    /// A `#health` attribute bans resources from it.
+    #[serde(skip)]
+    pub has_bad_health: bool,
     pub addresses: Vec<String>,
     pub votes: Option<u32>,
     pub links: Vec<Link>,
@@ -127,6 +130,7 @@ pub(crate) fn all(cluster: &ClusterState, hosts: &[Host]) -> Vec<Node> {
             },
             state: state(cluster, node, is_seen && host.is_some_and(|host| host.links.is_empty())),
             absence: None,
+            has_bad_health: cluster.health(node) == base::Score::MINUS_INFINITY,
             is_standby: cluster.node_state(node).standby,
             is_maintenance: cluster.node_state(node).maintenance,
             addresses: host.map(|host| host.addresses.clone()).unwrap_or_default(),

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base::text;
-use health::Trials;
+use health::{Failover, Trials};
 use simulate::why::ReasonKind;
 use simulate::why::reason::Failure;
 use status::Remedy;
 use xml::{Document, Element};
 
 use crate::{
-    Cause, Code, Collection, Finding, NodeKind, NodeState, Operation, Resource, Snapshot, State, absences,
-    missing_agents,
+    Code, Collection, Finding, NodeKind, NodeState, Observation, Operation, Resource, Snapshot, State,
+    absences, missing_agents,
 };
 
 /// An operation that has used this percentage of its timeout will eventually exceed it.
@@ -23,13 +23,16 @@ const SHORT_MS: u64 = 2_000;
 /// The default operation timeout, in ms.
 const TIMEOUT_MS: u64 = 20_000;
 
+/// Why a resource cannot fail over, and the step that changes that.
+type Obstacle = (Observation, Option<Remedy>);
+
 pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, trials: &Trials<'_>) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut missing_agents = missing_agents::all(snapshot, cib.root_element());
     if !snapshot.is_maintenance && !snapshot.lacks_quorum() {
         found.extend(quorum(snapshot));
         found.extend(snapshot.health.has_unknown_failover().then(unchecked_failover));
-        found.extend(failover_risks(snapshot, cib, trials, &mut missing_agents));
+        found.extend(failover_risks(snapshot, trials, &mut missing_agents));
     }
     found.extend(missing_agents);
     found.extend(times(snapshot, cib.root_element()));
@@ -63,26 +66,31 @@ fn unchecked_failover() -> Finding {
     Finding::notice(Code::FailoverUnchecked, "", summary, Remedy::Manual(remedy))
 }
 
-/// The resources that could not run anywhere if their current node failed.
+/// Gives the scheduler's reason for each single resource that, as the health predicts, could not fail over.
 fn failover_risks(
     snapshot: &Snapshot,
-    cib: &Arc<Document>,
     trials: &Trials<'_>,
     missing_agents: &mut Vec<Finding>,
 ) -> Vec<Finding> {
     let usable: Vec<&str> =
         snapshot.nodes.iter().filter(|node| node.state.is_usable()).map(|node| node.name.as_str()).collect();
     let primitives = snapshot.primitives();
-    let helpers = cib_model::vip::helpers(cib);
+    let is_stranded = |id: &str| {
+        snapshot
+            .health
+            .primitives
+            .get(id)
+            .is_some_and(|it| matches!(it.failover, Failover::Nowhere | Failover::Tied))
+    };
     let is_one = |(resource, around): &&(&Resource, Vec<&str>)| {
         let is_alone =
             |id: &&str| snapshot.resource(id).is_none_or(|one| one.collection == Collection::Group);
-        resource.state == State::Running && !resource.is_fence_device && around.iter().all(is_alone)
+        resource.state == State::Running && around.iter().all(is_alone)
     };
     let services: Vec<(&str, &str)> = primitives
         .iter()
         .filter(is_one)
-        .filter(|(resource, _)| !helpers.contains(&resource.id))
+        .filter(|(resource, _)| is_stranded(&resource.id))
         .filter_map(|(resource, _)| match resource.places.as_slice() {
             [place] => Some((resource.id.as_str(), place.node.as_str())),
             _ => None,
@@ -99,7 +107,7 @@ fn failover_risks(
         let here: Vec<&str> = services.iter().filter(|(_, on)| *on == node).map(|(id, _)| *id).collect();
         let trial = if here.is_empty() { None } else { trials.without(node) };
         let Some(trial) = trial else { continue };
-        let mut obstacles: Vec<(&str, (Cause, Option<Remedy>))> = Vec::new();
+        let mut obstacles: Vec<(&str, Obstacle)> = Vec::new();
         for id in here {
             let Some(reason) = simulate::why::obstacle(&trial.schedule, id) else { continue };
             // A missing agent explains the failure that it causes, and is then not reported a second time.
@@ -111,23 +119,23 @@ fn failover_risks(
                 match missing_agents.iter().position(|missing| missing.subject == id && may_be_agent) {
                     Some(at) => {
                         let missing = missing_agents.remove(at);
-                        (Cause::Reported(missing.summary), missing.remedy)
+                        (Observation::Finding { summary: missing.summary, cause: None }, missing.remedy)
                     }
-                    None => (Cause::Scheduler(reason.kind), reason.remedy),
+                    None => (Observation::Scheduler(reason.kind), reason.remedy),
                 };
             obstacles.push((id, obstacle));
         }
-        // One warning for each root cause, in alphabetical order.
-        let mut causes = BTreeMap::new();
+        // One warning for each root cause.
+        let mut causes: Vec<(&Obstacle, Vec<String>)> = Vec::new();
         for (id, own) in &obstacles {
             let root = first_cause(&obstacles, own, |(_, remedy)| remedy.as_ref());
-            causes
-                .entry(root.0.to_string())
-                .or_insert_with(|| (root.clone(), Vec::new()))
-                .1
-                .push(id.to_string());
+            match causes.iter_mut().find(|(known, _)| known.0 == root.0) {
+                Some((_, resources)) => resources.push(id.to_string()),
+                None => causes.push((root, vec![id.to_string()])),
+            }
         }
-        for ((cause, remedy), resources) in causes.into_values() {
+        for (root, resources) in causes {
+            let (cause, remedy) = root.clone();
             let names = resources.join(", ");
             let summary = text!(
                 "If {node} fails, {names} cannot fail over",

@@ -5,18 +5,19 @@ use std::collections::BTreeSet;
 use base::{Role, Text, text};
 use cib_model::find;
 use cib_model::nvset::{self, NvPair, SetKind};
+use health::Reason;
 use pacemaker_client::{LostChanges, RejectedCib};
 use pacemaker_wire::own::attributes::HELD_ACTION;
 use scheduler::{ClusterState, Schedule};
 use simulate::why::{Displacement, ReasonKind};
 use status::fencing::Known;
 use status::fencing_delay::FencingDelay;
-use status::protection::Verdict;
+use status::protection::{PendingFencing, Verdict};
 use status::{Notice, Remedy};
 use xml::Document;
 
 use crate::{
-    Cause, Code, Collection, Finding, Kind, Outside, Resource, RingSettings, Severity, Snapshot, State,
+    Code, Collection, Finding, Kind, Observation, Outside, Resource, RingSettings, Severity, Snapshot, State,
     absences, hazards,
 };
 
@@ -31,12 +32,17 @@ pub(crate) fn quorum(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
     let mut found = Vec::new();
     if snapshot.lacks_quorum() && snapshot.votes.is_some_and(|votes| votes.waits_for_all) {
         let summary = text!(
-            "No resources start until all nodes have joined at least once (wait_for_all). If they are running, \
-             check the firewall (UDP port 5405) and corosync-cfgtool -s",
-            "No se inicia ningún recurso hasta que todos los nodos se hayan unido una vez (wait_for_all). Si están \
-             en marcha, revise el cortafuegos (puerto UDP 5405) y corosync-cfgtool -s"
+            "This node starts no resources until all nodes have joined at least once (wait_for_all). The others may be running them",
+            "Este nodo no inicia recursos hasta que todos los nodos se hayan unido una vez (wait_for_all). Puede que los demás los ejecuten"
         );
-        found.push(Finding::serious(Code::NoQuorum, "", summary, Remedy::UnblockQuorum));
+        let remedy = Remedy::Manual(text!(
+            "run relevo status on the other nodes; if they are running, check the network, the firewall (UDP port 5405) and \
+             corosync-cfgtool -s",
+            "ejecute relevo status en los demás nodos; si están en marcha, revise la red, el cortafuegos (puerto UDP 5405) y \
+             corosync-cfgtool -s"
+        ));
+        let finding = Finding::serious(Code::NoQuorum, "", summary, remedy);
+        found.push(Finding { last_resort: Some(Remedy::UnblockQuorum), ..finding });
     } else if snapshot.lacks_quorum() {
         let summary = text!(
             "This partition has no quorum: resources that require quorum cannot run",
@@ -62,11 +68,7 @@ pub(crate) fn fencing(snapshot: &Snapshot, cluster: &ClusterState, history: &Kno
     let mut found = Vec::new();
     for notice in status::notices(cluster, || history.clone()) {
         let Notice::Pending(pending) = notice else { continue };
-        found.push(Finding {
-            cause: Some(Cause::Reported(pending.progress)),
-            last_resort: pending.last_resort,
-            ..Finding::serious(Code::Fencing, &pending.node, pending.summary, pending.remedy)
-        });
+        found.push(pending_fencing(snapshot, pending));
     }
 
     // A pending fencing reports its failed attempts itself.
@@ -77,6 +79,26 @@ pub(crate) fn fencing(snapshot: &Snapshot, cluster: &ClusterState, history: &Kno
         found.insert(0, new(Code::Protection, "", protection.verdict.describe(), protection.remedy.clone()));
     }
     found
+}
+
+fn pending_fencing(snapshot: &Snapshot, pending: PendingFencing) -> Finding {
+    let PendingFencing { node, summary, progress, last_failure, remedy, last_resort } = pending;
+    // The health has the failure even if the fencer's history cannot be read.
+    let unclean = snapshot
+        .health
+        .problems
+        .iter()
+        .find(|it| it.reason == Reason::NodeUnclean && it.node.as_ref() == Some(&node));
+    let failure = last_failure.or_else(|| unclean?.detail.clone());
+
+    // The confirmation of a fencing can destroy data, so it is never the only step.
+    let safe_step = if failure.is_some() { Remedy::FenceNode(node.clone()) } else { Remedy::ShowMembers };
+    let cause = match failure {
+        Some(words) => Observation::FencingFailure { node: node.clone(), words },
+        None => Observation::FencingProgress { progress, is_withheld: remedy.is_some() },
+    };
+    let remedy = remedy.or(last_resort.is_some().then_some(safe_step));
+    Finding { cause: Some(cause), last_resort, ..Finding::serious(Code::Fencing, &node, summary, remedy) }
 }
 
 /// The fence devices with discouraged options.
@@ -367,7 +389,7 @@ pub(crate) fn displaced(decision: &Schedule) -> Vec<Finding> {
             _ => Severity::Notice,
         };
         let finding = Finding::notice(Code::Displaced, &one.resource, one.summary(), one.remedy);
-        Some(Finding { severity, cause: Some(Cause::Scheduler(one.reason)), ..finding })
+        Some(Finding { severity, cause: Some(Observation::Scheduler(one.reason)), ..finding })
     });
     all.take(DISPLACED_MAX).collect()
 }

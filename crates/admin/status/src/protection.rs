@@ -542,13 +542,12 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
         Some(Ok(history)) => history.events(),
         _ => &[],
     };
-    let own: Vec<&FenceEvent> = events
-        .iter()
-        .filter(|event| event.target.eq_ignore_ascii_case(name) && event.wait.is_some())
-        .collect();
-    let since_s = own.first().and_then(|event| event.wait.as_ref()).map(|wait| wait.since_s);
-    let is_recent = |event: &FenceEvent| since_s.is_some_and(|since_s| event.completed.0 >= since_s);
-    let failed = own.iter().find(|event| event.state == FenceState::Failed && is_recent(event));
+    let own: Vec<&FenceEvent> =
+        events.iter().filter(|event| event.target.eq_ignore_ascii_case(name)).collect();
+    // A fencer that has started after the loss, as after a power cut, does not know its time.
+    let since_s = own.iter().find_map(|event| Some(event.wait.as_ref()?.since_s));
+    let last = own.iter().find(|event| !event.is_pending());
+    let failed = last.filter(|event| event.state == FenceState::Failed && Some(event.completed.0) >= since_s);
     let last_failure = failed.and_then(|event| event.exit_reason.clone());
     let mut waits = own.iter().filter_map(|event| event.wait.as_ref());
     let attempt = waits.find_map(|wait| Some((wait.device.clone()?, wait.node.clone())));
@@ -588,6 +587,9 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
             "fencing does not start while maintenance mode is enabled",
             "el fencing no comienza mientras el modo de mantenimiento esté activo"
         ),
+        _ if own.iter().any(|event| event.is_pending()) => {
+            text!("fencing is in progress", "el fencing está en curso")
+        }
         _ => text!("fencing has not started yet", "aún no ha comenzado"),
     };
     if let (Some(_), Some(reason)) = (&attempt, &last_failure) {
@@ -615,6 +617,7 @@ fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -
             .then(|| Remedy::FenceNode(name.into()))
             .or(is_withheld.then_some(release)),
         last_resort: may_be_off.then(|| Remedy::ConfirmPending(name.into())),
+        last_failure,
     }
 }
 

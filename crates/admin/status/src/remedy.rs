@@ -131,6 +131,8 @@ pub enum Remedy {
     /// For a resource that keeps failing.
     ShowEvents(String),
     ShowQuorumDevice,
+    ShowRolling,
+    DisableUnit(String),
     /// For the virtual IPs that need quorum.
     ServeWithoutQuorum,
     EncryptTraffic,
@@ -222,6 +224,8 @@ impl Remedy {
             Self::TestNotification(id) => format!("relevo notify test {id}"),
             Self::ShowEvents(id) => format!("relevo events {id}"),
             Self::Manual(advice) => advice.to_string(),
+            Self::ShowRolling => "relevo rolling status".into(),
+            Self::DisableUnit(unit) => format!("systemctl disable {unit}"),
             Self::ShowQuorumDevice => "pcs quorum device status".into(),
             Self::ServeWithoutQuorum => "relevo vip config".into(),
             Self::EncryptTraffic => "pcs cluster config update crypto cipher=aes256 hash=sha256".into(),
@@ -269,6 +273,10 @@ impl Remedy {
             Self::ShowDisk(_) => text!(
                 "on that node; then reconnect the disk",
                 "en ese nodo; después vuelva a conectar el disco"
+            ),
+            Self::DisableUnit(_) => text!(
+                "on each node; multiple-active=stop_unexpected spares the healthy copy",
+                "en cada nodo; multiple-active=stop_unexpected respeta la copia que funciona"
             ),
             Self::SetUpSbdDisks { .. } => text!("while the cluster is stopped", "con el clúster detenido"),
             Self::ServeWithoutQuorum => text!(
@@ -325,6 +333,22 @@ impl Remedy {
             ),
             _ => return None,
         })
+    }
+
+    /// Whether both are the same command, although their notes may differ.
+    pub fn has_effect_of(&self, other: &Remedy) -> bool {
+        use Remedy::{CleanUpResource, RepairNode, RepairResource, RestoreNode, StartNode};
+        match (self, other) {
+            (
+                CleanUpResource(one) | RepairResource { resource: one, .. },
+                CleanUpResource(two) | RepairResource { resource: two, .. },
+            )
+            | (
+                StartNode(one) | RestoreNode(one) | RepairNode(one),
+                StartNode(two) | RestoreNode(two) | RepairNode(two),
+            ) => one == two,
+            _ => self == other,
+        }
     }
 
     /// The resource that the command acts on.

@@ -5,7 +5,7 @@ use snapshot::{Code, Finding};
 use status::Remedy;
 
 use crate::actions::cluster::{ENABLE_ALL, SET_PROPERTY, SILENCE};
-use crate::actions::fencing::{CONFIRM_FENCING, DEVICE_CREATE, FENCE, PROTECT};
+use crate::actions::fencing::{CLEAR_FENCING_HISTORY, CONFIRM_FENCING, DEVICE_CREATE, FENCE, PROTECT};
 use crate::actions::fields::{NAME, NODE, RESOURCE, VALUE};
 use crate::actions::nodes::{NODE_START, UNMAINTENANCE, UNSTANDBY};
 use crate::actions::notifications::NOTIFY_TEST;
@@ -107,9 +107,10 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Html> {
         R::ShowFenceDevices => {
             go(View::Fencing, l.say("Check the fence devices", "Revisar los dispositivos de fencing"))
         }
-        R::RepairFenceDevice { device, .. } => {
-            go(View::Resource(device.clone()), &say!(l, "Check {device}", "Revisar {device}"))
-        }
+        R::RepairFenceDevice { device, node } => html! {
+            (go(View::Resource(device.clone()), &say!(l, "Check {device}", "Revisar {device}")))
+            (on(&CLEAR_FENCING_HISTORY, node))
+        },
         R::FenceNode(node) => html! {
             (go(View::Fencing, l.say("Check the fence devices", "Revisar los dispositivos de fencing")))
             (act_named(viewer, view, &FENCE, &[(NODE, node)], l.say("Fence again after the repair", "Repetir el fencing tras reparar")))
@@ -142,7 +143,13 @@ pub fn remedies(viewer: &Viewer, view: &View, finding: &Finding) -> Html {
         } @else if let Some(next) = &finding.remedy {
             (fix(viewer, view, next))
         }
-        @if let Some(Remedy::ConfirmPending(node)) = &finding.last_resort { (confirmation(viewer, view, node)) }
+        @match &finding.last_resort {
+            Some(Remedy::ConfirmPending(node)) => { (confirmation(viewer, view, node)) }
+            Some(other) => {
+                details.last-resort { summary { (l.say("If that does not help", "Si eso no basta")) } p { (remedy(l, other)) } }
+            }
+            None => {}
+        }
         // Each node reports only its own start at boot, so that warning is silenced for all of them.
         @if let Some(key) = finding.key().map(|key| if key.code == Code::Boot { key.for_all() } else { key }) {
             span.minor { (act_on(viewer, view, &SILENCE, &key.to_string())) }

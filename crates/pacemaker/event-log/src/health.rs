@@ -128,6 +128,9 @@ pub struct Problem {
     pub node: Option<String>,
     /// What an agent or a check has reported.
     pub detail: Option<String>,
+    /// The failed check reports the failure of the `--on-gain` command.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_on_gain: bool,
     /// The text of the finding that has its root cause, if that says more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explanation: Option<String>,
@@ -146,6 +149,7 @@ impl Problem {
             resource: None,
             node: None,
             detail: None,
+            is_on_gain: false,
             explanation: None,
             remedy: None,
         }
@@ -168,6 +172,12 @@ impl Problem {
     #[must_use]
     pub fn is_failed_check(&self) -> bool {
         matches!(self.reason, Reason::CheckFailed { .. })
+    }
+
+    /// Whether the `--on-gain` command has failed and is being repeated, which does not move the address yet.
+    #[must_use]
+    pub fn is_repeated_gain(&self) -> bool {
+        self.is_on_gain && self.reason == (Reason::CheckFailed { since_ms: None })
     }
 
     /// Whether this node has the address and fails a check. A holder with only a warning still serves its clients.
@@ -220,9 +230,7 @@ impl Problem {
                 "{id} has a failure that is configured to be ignored",
                 "{id} tiene un fallo que se ignora por configuración"
             ),
-            Reason::CheckFailed { .. }
-                if self.detail.as_ref().is_some_and(|it| it.contains(GAIN_FAILURE)) =>
-            {
+            Reason::CheckFailed { .. } if self.is_on_gain => {
                 text!(
                     "the --on-gain command of {id} failed on {node}",
                     "el comando de --on-gain de {id} falló en {node}"
@@ -344,4 +352,10 @@ pub struct Report {
 #[must_use]
 pub fn check_failure(result: &cib_model::vip::CheckResult<'_>) -> Option<String> {
     result.problem().map(|text| text.trim_start_matches("the check fails: ").into())
+}
+
+/// Whether a link check reports that `--on-gain` fails. Its node attributes say so only by this prefix.
+#[must_use]
+pub fn has_failed_gain(result: &cib_model::vip::CheckResult<'_>) -> bool {
+    result.reason.iter().chain(&result.warning).any(|text| text.starts_with(GAIN_FAILURE))
 }

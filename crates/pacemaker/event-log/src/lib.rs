@@ -10,6 +10,7 @@ mod attributes;
 mod change;
 mod changes;
 pub mod decision;
+pub mod diagnosis;
 mod format;
 pub mod health;
 pub mod history;

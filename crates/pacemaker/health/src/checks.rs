@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cib_model::vip::{self, Part};
+use event_log::health::has_failed_gain;
 use scheduler::ClusterState;
 use scheduler::observed::NodeState;
 
@@ -85,15 +86,20 @@ impl Checks {
                 let failed =
                     results.iter().filter(|it| it.level == Some(vip::Level::Failed) && !is_normal(it.check));
                 let Some(first) = failed.min_by_key(|it| it.failing_since_ms.unwrap_or(u64::MAX)) else {
-                    if let Some(warning) =
-                        results.iter().find_map(|it| it.warning).filter(|_| conflict.is_none())
+                    let mut warnings = results.iter().filter(|it| it.warning.is_some());
+                    // Until `--on-gain` has succeeded, a provider may still route the clients to the former holder.
+                    if let Some(gain) =
+                        warnings.clone().find(|it| has_failed_gain(it) && holds(vip.leader.id()))
                     {
-                        checks.failed.push(Problem {
-                            resource: Some(vip.leader.id().into()),
-                            detail: Some(warning.into()),
-                            ..Problem::new(Level::Degraded, Reason::CheckFailed { since_ms: None })
-                                .on(&node.name)
-                        });
+                        for address in vip.parts(Part::Address) {
+                            checks.failed.push(of_warning(gain, Level::Down, address.id()).on(&node.name));
+                        }
+                    } else if conflict.is_none()
+                        && let Some(result) = warnings.next()
+                    {
+                        checks
+                            .failed
+                            .push(of_warning(result, Level::Degraded, vip.leader.id()).on(&node.name));
                     }
                     continue;
                 };
@@ -111,6 +117,7 @@ impl Checks {
                     checks.failed.push(Problem {
                         resource: Some(address.id().into()),
                         detail: describe_failure(&vip, first),
+                        is_on_gain: has_failed_gain(first),
                         ..problem
                     });
                 }
@@ -124,6 +131,15 @@ impl Checks {
         let contested = std::mem::take(&mut self.contested);
         self.failed
             .retain(|it| !(is_warning(it) && it.resource.as_ref().is_some_and(|id| contested.contains(id))));
+    }
+}
+
+fn of_warning(result: &vip::CheckResult<'_>, level: Level, address: &str) -> Problem {
+    Problem {
+        resource: Some(address.into()),
+        detail: result.warning.map(str::to_string),
+        is_on_gain: has_failed_gain(result),
+        ..Problem::new(level, Reason::CheckFailed { since_ms: None })
     }
 }
 

@@ -62,6 +62,8 @@ codes! {
             "Un recurso funciona, pero está degradado";
         Displaced = "displaced", Resource, "A resource is not on its preferred node",
             "Un recurso no está en su nodo preferido";
+        EnabledUnit = "enabled-unit", Resource, "The unit of a resource is enabled at boot",
+            "La unidad de un recurso está habilitada en el arranque";
         FailoverUnchecked = "failover-unchecked", Cluster, "The cluster is too large to check failovers",
             "El clúster es demasiado grande para comprobar las conmutaciones";
         FenceAction = "fence-action", Resource, "A fence device has the 'action' option",
@@ -114,6 +116,7 @@ codes! {
         NoQuorum = "no-quorum";
         Notification = "notification";
         QuorumDevice = "quorum-device";
+        Rolling = "rolling";
         StopAllResources = "stop-all-resources";
         Stopped = "stopped";
         Unknown = "unknown";

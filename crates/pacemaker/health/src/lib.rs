@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::Task;
 use cib_model::vip::{self, Part};
+use event_log::diagnosis::Block;
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
 pub use facts::{Facts, FailedStop, Votes};
@@ -34,7 +35,7 @@ use scheduler::{ClusterState, Role, Schedule};
 use serde::Serialize;
 pub use trials::{Trial, Trials};
 
-/// The most problems that a summary names.
+/// The most blocks that a summary names.
 const NAMED_MAX: usize = 3;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -53,6 +54,9 @@ pub struct Health {
     pub accepted: Vec<Problem>,
     /// The cluster is small enough for the scheduler to be asked about the loss of each node.
     pub is_failover_checked: bool,
+    /// The blocks in which the status shows the problems. Only the health of a snapshot has them.
+    #[serde(skip)]
+    pub diagnosis: Option<Vec<Diagnosed>>,
     /// By the id of the primitive or bundle.
     #[serde(skip)]
     pub primitives: BTreeMap<String, Primitive>,
@@ -71,6 +75,13 @@ pub struct Health {
     /// An operation that changes a resource is in progress.
     #[serde(skip)]
     pub(crate) is_busy: bool,
+}
+
+/// A block of the status, with the problems that it shows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Diagnosed {
+    pub problems: Vec<Problem>,
+    pub block: Block,
 }
 
 /// What incidents need to know of a primitive.
@@ -100,6 +111,8 @@ pub struct Primitive {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Failover {
     To(Vec<String>),
+    /// It follows a role that a check tests, such as that of a database's primary, which the cluster does not assign.
+    WithRole,
     Nowhere,
     /// Location constraints tie it to its node.
     Tied,
@@ -278,12 +291,22 @@ impl Health {
         self.primitives.values().any(|it| it.failover == Failover::Unknown)
     }
 
-    /// The level and the worst problems in one line.
+    /// The blocks that show the selected problems, the most severe first.
+    pub fn blocks_of(&self, is_selected: impl Fn(&Problem) -> bool) -> Vec<Block> {
+        let Some(diagnosis) = &self.diagnosis else {
+            return self.problems.iter().filter(|it| is_selected(it)).map(Block::of_problem).collect();
+        };
+        let selected = diagnosis.iter().filter(|it| it.problems.iter().any(&is_selected));
+        selected.map(|it| it.block.clone()).collect()
+    }
+
+    /// The level and the most severe blocks in one line.
     #[must_use]
     pub fn summary(&self) -> String {
         let level = self.level.name();
-        let named: Vec<String> = self.problems.iter().take(NAMED_MAX).map(ToString::to_string).collect();
-        match self.problems.len() {
+        let blocks = self.blocks_of(|_| true);
+        let named: Vec<String> = blocks.iter().take(NAMED_MAX).map(Block::summary).collect();
+        match blocks.len() {
             0 if self.has_unknown_failover() => format!("{level} (failover is not checked at this size)"),
             0 if !self.accepted.is_empty() => format!("{level} (silenced problems: {})", self.accepted.len()),
             0 => level.into(),
@@ -297,7 +320,7 @@ impl Health {
 #[must_use]
 pub fn fleeting_problems(state: &ClusterState) -> Vec<Problem> {
     let mut found = services::duplicates(state);
-    found.extend(checks::Checks::of(state).failed);
+    found.extend(checks::Checks::of(state).failed.into_iter().filter(|it| !it.is_repeated_gain()));
     if found.len() > 1 {
         merge_addresses(&mut found, &virtual_ips(state));
     }

@@ -24,14 +24,16 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
     }
 
     // The gateway of a virtual IP is one of its checks.
-    let mut pings = trials::ping_attributes(state);
+    let mut pings = trials::pings(state);
     pings.retain(|id, _| !health.helpers.contains(*id));
-    let pings: Vec<String> = pings.into_values().collect();
+    let pings: Vec<trials::Ping> = pings.into_values().collect();
 
     for node in state.config.nodes.indices() {
         let own = state.node_state(node);
         let name = state.node_name(node);
-        if (is_in_standby(own) && !own.standby_on_fail) || own.maintenance {
+        // A fencing is never planned work.
+        let is_fenced = facts.fencing_of(name).is_some_and(|it| it.success.is_some()) && !own.online;
+        if ((is_in_standby(own) && !own.standby_on_fail) || own.maintenance) && !is_fenced {
             health.withdrawn_nodes.insert(name.to_string());
         }
         if own.online && own.shutting_down {
@@ -151,7 +153,7 @@ fn missing(state: &ClusterState, node: NodeIdx, facts: &Facts, is_withdrawn: boo
     Some(Problem { origin, detail, ..Problem::new(Level::Degraded, Reason::NodeOffline).on(name) })
 }
 
-fn unhealthy(state: &ClusterState, node: NodeIdx, pings: &[String]) -> Option<Problem> {
+fn unhealthy(state: &ClusterState, node: NodeIdx, pings: &[trials::Ping]) -> Option<Problem> {
     let own = state.node_state(node);
     let detail = if own.standby_on_fail {
         "it is in standby after a failure".into()
@@ -160,7 +162,8 @@ fn unhealthy(state: &ClusterState, node: NodeIdx, pings: &[String]) -> Option<Pr
     } else if state.health(node) == Score::MINUS_INFINITY {
         "a #health attribute bans resources from it".into()
     } else {
-        format!("{} is 0", pings.iter().find(|name| own.attribute(name) == Some("0"))?)
+        let ping = pings.iter().find(|it| own.attribute(&it.attribute) == Some("0"))?;
+        format!("it cannot reach {}, so {} is 0", ping.hosts, ping.attribute)
     };
     Some(Problem {
         detail: Some(detail),

@@ -347,7 +347,7 @@ impl<'a, 't> Assessment<'a, 't> {
         found.extend(
             self.checks.failed.iter().filter(|it| it.resource.as_deref() == Some(service.id)).cloned(),
         );
-        if found.iter().any(|it| it.is_failed_check() && it.level == Level::Down)
+        if found.iter().any(|it| it.is_failed_check() && it.level == Level::Down && !it.is_repeated_gain())
             && !self.is_planned(service, Role::Started)
             && let Some(node) = self.checks.refuges.get(service.id)
         {
@@ -571,6 +571,9 @@ impl<'a, 't> Assessment<'a, 't> {
         else {
             return Failover::Unknown;
         };
+        if nodes.is_empty() && self.survives(service, holder, Repair::Roles) {
+            return Failover::WithRole;
+        }
         if nodes.is_empty() && self.is_tied(service, holder) {
             return Failover::Tied;
         }

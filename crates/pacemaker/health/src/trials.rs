@@ -9,7 +9,7 @@ use std::rc::Rc;
 use base::{OcfExit, Score, Task};
 use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::status::{self, Record};
-use cib_model::vip::CONSTRAINT_PREFIX;
+use cib_model::vip::{self, CONSTRAINT_PREFIX};
 use event_log::history::primitive_id;
 use scheduler::{ClusterState, Role, Schedule};
 use xml::{Document, Element, NodeId};
@@ -30,6 +30,8 @@ pub(crate) enum Repair {
     Calendar,
     /// Only the standby of any node.
     Standby,
+    /// Only the results of the checks for a role, which another node passes once it has taken that role over.
+    Roles,
     /// Failures, left-over constraints, and bad results of checks.
     Faults,
     /// Those, and the absence or standby of any node.
@@ -151,7 +153,11 @@ impl<'a> Trials<'a> {
         if repair >= Repair::Limits {
             obstacles.extend(limits(self.state, repair));
         }
-        if repair == Repair::Calendar && obstacles.is_empty() {
+        let role_checks = if repair == Repair::Roles { role_checks(original) } else { Vec::new() };
+        if matches!(repair, Repair::Calendar | Repair::Roles)
+            && obstacles.is_empty()
+            && role_checks.is_empty()
+        {
             return None;
         }
 
@@ -175,6 +181,9 @@ impl<'a> Trials<'a> {
 
             if repair >= Repair::Absences && node.is_cluster_node() && !own.is_online_and_clean() {
                 reset(&mut cib, entry, ["true", "online", "member", "member"]);
+            }
+            for check in &role_checks {
+                set_attribute(&mut cib, entry, check, &vip::Level::Healthy.score().to_string());
             }
             if repair >= Repair::Faults {
                 for (name, value) in self.best_results.get_or_init(|| best_results(self.state)) {
@@ -230,7 +239,7 @@ pub(crate) fn is_bad_result(record: Record<'_>) -> bool {
 
 /// The elements that a repair removes.
 fn obstacles(cib: &Document, repair: Repair) -> Vec<NodeId> {
-    if repair == Repair::Nothing {
+    if matches!(repair, Repair::Nothing | Repair::Roles) {
         return Vec::new();
     }
     if repair == Repair::Standby {
@@ -276,22 +285,36 @@ fn limits(state: &ClusterState, repair: Repair) -> Vec<NodeId> {
     configuration.into_iter().flat_map(Element::descendants).filter(is_limit).map(|it| it.id()).collect()
 }
 
-/// The node attributes that `ping` resources maintain, by the id of the resource.
-pub(crate) fn ping_attributes(state: &ClusterState) -> BTreeMap<&str, String> {
+/// The node attribute that a `ping` resource maintains, and the hosts that it tests.
+pub(crate) struct Ping {
+    pub attribute: String,
+    pub hosts: String,
+}
+
+/// By the id of the resource.
+pub(crate) fn pings(state: &ClusterState) -> BTreeMap<&str, Ping> {
     let mut found = BTreeMap::new();
     for (index, resource) in state.config.resources.enumerate() {
         if resource.is_primitive() && resource.agent().kind.as_deref() == Some("ping") {
-            let name = state.parameters_on(index, None).get("name").map_or("pingd", |it| it).to_string();
-            found.insert(resource.configured_id().as_str(), name);
+            let parameters = state.parameters_on(index, None);
+            let value =
+                |name, default: &'static str| parameters.get(name).map_or(default, |it| it).to_string();
+            let ping = Ping { attribute: value("name", "pingd"), hosts: value("host_list", "its hosts") };
+            found.insert(resource.configured_id().as_str(), ping);
         }
     }
     found
 }
 
+fn role_checks(cib: &Document) -> Vec<String> {
+    let checks = vip::all(cib).into_iter().flat_map(|it| it.checks);
+    checks.filter(vip::Check::tests_role).map(|it| it.resource.id().to_string()).collect()
+}
+
 /// The highest value that any node has for each check and promotion score.
 fn best_results(state: &ClusterState) -> BTreeMap<&str, &str> {
-    let mut checks: BTreeSet<String> = ping_attributes(state).into_values().collect();
-    for vip in cib_model::vip::all(&state.config.cib) {
+    let mut checks: BTreeSet<String> = pings(state).into_values().map(|it| it.attribute).collect();
+    for vip in vip::all(&state.config.cib) {
         checks.extend(vip.checks.iter().filter(|it| !it.tests_role()).map(|it| it.resource.id().to_string()));
     }
 

@@ -120,7 +120,7 @@ fn primary_fails_and_promotion_is_banned(o: &OnCall) {
     let details = ["app is unavailable", "db has no promoted instance", "!failed", "!INFINITY"];
     let id = o.expect("nodo1", "open", trigger, &details, &["cli-ban-db-clone", "!depends on db:"]);
     // The earlier failure of app was recovered, and is not the cause.
-    o.until_says("nodo1", "relevo status --check", &["app is unavailable", "!failed"]);
+    o.until_says("nodo1", "relevo status --check", &["db-clone has no promoted instance", "app", "!failed"]);
     let warning = &o.json("nodo1", "relevo status --json")["warnings"][0];
     assert!(
         warning["about"] == "db-clone" && warning["weight"] == "serious" && warning["key"].is_null(),
@@ -373,5 +373,5 @@ fn another_node_pages_when_the_dc_cannot_and_an_accepted_stop_does_not() {
         "cat /run/inbox/pager",
         &["RESOLVED cluster1: app was down", "app runs on nodo1", "!backup"],
     );
-    o.until_says("nodo1", "relevo status --check", &["CRITICAL", "backup is unavailable"]);
+    o.until_says("nodo1", "relevo status --check", &["CRITICAL", "backup is down"]);
 }

@@ -1,6 +1,7 @@
 //! A notification, and its form for each channel.
 
 use event_log::Entry;
+use event_log::diagnosis::{Block, error_lines};
 use event_log::incident::{Incident, Severity, State};
 use event_log::notification::{Due, Options};
 use serde_json::{Value, json};
@@ -18,9 +19,9 @@ const LINE_BYTES_MAX: usize = 500;
 const MAIL_LINE_BYTES_MAX: usize = 990;
 const ITEMS_MAX: usize = 50;
 const FAILURES_MAX: usize = 5;
-/// The most lines of each kind in a short message.
+/// The most further incidents, and the most blocks of the status, that a message names.
 const NAMED_MAX: usize = 3;
-const CAUSES_MAX: usize = 4;
+const BLOCKS_MAX: usize = 8;
 
 #[derive(Debug, Clone)]
 pub struct Sender {
@@ -59,27 +60,46 @@ fn shortened(text: &str, bytes_max: usize) -> String {
     }
 }
 
-/// A short message. An open incident has its present causes, and one that has ended has its first fault.
-fn brief(incident: &Incident, now_ms: i64) -> String {
-    let brief = incident.brief(now_ms);
-    let mut lines = vec![format!("Impact: {}", brief.impact)];
+fn line(label: &str, text: &str) -> String {
+    format!("{label}{}\n", shortened(&event_log::one_line(text), LINE_BYTES_MAX))
+}
 
-    let causes = if incident.is_open() { incident.present_causes() } else { vec![brief.cause] };
-    lines.extend(causes.iter().take(CAUSES_MAX).map(|cause| format!("Cause: {cause}")));
-    if causes.len() > CAUSES_MAX {
-        lines.push(format!("Cause: {} more", causes.len() - CAUSES_MAX));
+/// The blocks as the status prints them, each followed by an empty line.
+fn status_text(blocks: &[Block]) -> String {
+    let mut text = String::new();
+    for block in blocks.iter().take(BLOCKS_MAX) {
+        text += &line("", &format!("{}.", block.title));
+        text.extend(block.lines().iter().map(|it| line(it.label, &it.text)));
+        text += "\n";
     }
-    if let Some(failure) = incident.unresolved_failure() {
-        let last = &failure.stderr[failure.stderr.len().saturating_sub(NAMED_MAX)..];
-        lines.extend(last.iter().map(|line| format!("> {line}")));
+    if blocks.len() > BLOCKS_MAX {
+        text += &format!("And {} more: relevo doctor\n\n", blocks.len() - BLOCKS_MAX);
     }
+    text
+}
 
-    let change = if incident.is_open() { incident.suspect_change() } else { incident.change.as_ref() };
-    lines.extend(change.map(|change| format!("Preceded by: {change}")));
-    lines.push(format!("Location: {}", brief.place));
-    lines.extend(brief.next.map(|step| format!("Next: {step}")));
-    lines.push(format!("Detected: {}", zoned_time(incident.began_ms)));
-    lines.iter().map(|line| shortened(&event_log::one_line(line), LINE_BYTES_MAX) + "\n").collect()
+/// The status, and what only the incident knows.
+fn alert(incident: &Incident, blocks: &[Block], now_ms: i64) -> String {
+    let mut text = status_text(blocks);
+    if let Some(fault) = incident.recent_fault() {
+        text += &line("Trigger: ", &fault.english);
+        let errors = incident.unresolved_failure().into_iter().flat_map(|it| error_lines(&it.stderr));
+        text.extend(errors.map(|it| line(it.label, &it.text)));
+    }
+    text + &whereabouts(incident, now_ms)
+}
+
+/// How an incident has ended, and its first fault.
+fn outcome(incident: &Incident, now_ms: i64) -> String {
+    let mut text = line("Impact: ", &incident.brief(now_ms).impact.english);
+    text += &line("Cause: ", &incident.first_fault().english);
+    text.extend(incident.change.iter().map(|change| line("Preceded by: ", &change.to_string())));
+    text + &whereabouts(incident, now_ms)
+}
+
+fn whereabouts(incident: &Incident, now_ms: i64) -> String {
+    line("Location: ", &incident.brief(now_ms).place.english)
+        + &line("Detected: ", &zoned_time(incident.began_ms))
 }
 
 impl Message {
@@ -108,8 +128,10 @@ impl Message {
         let mut text = if let Some(entries) = entries {
             event_log::incident::locate(std::slice::from_mut(&mut incident), entries);
             incident.report(entries, now_ms, &zoned_time)
+        } else if is_open {
+            alert(&incident, &due.status.blocks, now_ms)
         } else {
-            brief(&incident, now_ms)
+            outcome(&incident, now_ms)
         };
         for other in due.incidents().skip(1).take(NAMED_MAX) {
             text += &format!(
@@ -120,6 +142,9 @@ impl Message {
         }
         if due.merged.len() > NAMED_MAX {
             text += &format!("Also resolved: {} more\n", due.merged.len() - NAMED_MAX);
+        }
+        if (entries.is_some() || !is_open) && !due.status.blocks.is_empty() {
+            text += &format!("\nThe status now shows:\n\n{}", status_text(&due.status.blocks));
         }
         let footer = format!("Sent by {}. Details: relevo incidents {}\n", sender.host, incident.id);
 

@@ -21,7 +21,13 @@ fn message() -> Message {
     let mut merged = event_log::incident::legacy::import(&entries, true).rows;
     let mut row = merged.remove(0);
     row.incident.failures.extend(merged.iter().flat_map(|it| it.incident.failures.clone()));
-    let due = Due { target: "t".into(), severity: row.incident.severity(), row, merged };
+    let due = Due {
+        target: "t".into(),
+        severity: row.incident.severity(),
+        row,
+        merged,
+        status: Default::default(),
+    };
     Message::of(&Sender::of(&Document::new("cib")), &due, Some(&entries), 5_000)
 }
 
@@ -143,17 +149,30 @@ fn messages_keep_to_their_size_limit() {
 }
 
 #[test]
-fn a_message_has_four_parts_and_a_short_subject() {
+fn an_alert_is_the_status_with_a_short_subject() {
     let failure = json!({"at_ms": 1, "event": "operation", "resource": "db", "operation": "start", "node": "n1", "took_ms": 0, "failure": "é".repeat(100)});
     let row =
         event_log::incident::legacy::import(&[serde_json::from_value(failure).unwrap()], true).rows.remove(0);
-    let due = Due { target: "t".into(), severity: row.incident.severity(), row, merged: Vec::new() };
-    let message = Message::of(&Sender::of(&Document::new("cib")), &due, None, 5_000);
+    let block = json!({
+        "title": {"english": "mail is down", "spanish": ""}, "causes": [{"text": "no relay"}], "steps": [{"text": "repair it"}],
+    });
+    let status = serde_json::from_value(json!({"blocks": [block]})).unwrap();
+    let mut due =
+        Due { target: "t".into(), severity: row.incident.severity(), row, merged: Vec::new(), status };
+    let of = |due: &Due| Message::of(&Sender::of(&Document::new("cib")), due, None, 5_000);
+    let shown = "mail is down.\nCause:   no relay\nNext:    repair it\n\n";
 
+    let message = of(&due);
     assert!(message.subject.starts_with("CRITICAL cluster: db is down (é"), "{}", message.subject);
     assert_eq!(message.subject.chars().count(), 80);
-    let labels: Vec<_> = message.text.lines().filter_map(|line| line.split(':').next()).take(4).collect();
-    assert_eq!(labels, ["Impact", "Cause", "Location", "Next"]);
+    assert!(
+        message.text.starts_with(&format!("{shown}Trigger: start of db failed on n1")),
+        "{}",
+        message.text
+    );
+
+    due.severity = event_log::incident::Severity::Info;
+    assert!(of(&due).text.contains(&format!("The status now shows:\n\n{shown}")), "{}", of(&due).text);
 }
 
 #[test]

@@ -95,7 +95,11 @@ pub(super) fn of_running_cluster(snapshot: &Snapshot, is_on_terminal: bool) -> V
         // This is upstream's default for a pair.
         Code::WaitForAll => false,
         // Like the health and the incidents, these are not for scripts.
-        Code::Notification | Code::FailoverUnchecked | Code::UnprotectedTraffic => is_on_terminal,
+        Code::EnabledUnit
+        | Code::Rolling
+        | Code::Notification
+        | Code::FailoverUnchecked
+        | Code::UnprotectedTraffic => is_on_terminal,
         _ if finding.reason() == Some(&ReasonKind::NoFenceDevices) => false,
         Code::Stopped if matches!(finding.reason(), Some(ReasonKind::NoQuorum { .. })) => !finding.is_repeat,
         Code::Stopped => !finding.resources.iter().all(|id| Some(id) == failed_device),

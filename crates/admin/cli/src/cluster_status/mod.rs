@@ -10,7 +10,7 @@ use base::ExitCode;
 use pacemaker_client::Place;
 use serde_json::json;
 use snapshot::health::{Health, Level};
-use snapshot::{Outside, Snapshot, incidents, live};
+use snapshot::{Outside, Snapshot, live};
 
 use crate::definition::{Command, Form, JSON, Opt};
 use crate::{Call, Exit, err, out};
@@ -133,7 +133,7 @@ fn health() -> Result<Health, (Level, String)> {
         }
         other => (Level::Unknown, other.to_string()),
     })?;
-    live::health(overview.cib, incidents::facts()).map_err(|error| (Level::Unknown, error.to_string()))
+    live::snapshot(&overview).map(|it| it.health).map_err(|error| (Level::Unknown, error.to_string()))
 }
 
 fn check() -> ExitCode {

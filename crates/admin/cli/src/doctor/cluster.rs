@@ -103,7 +103,7 @@ pub(super) fn running(of_hosts: &[Check], warnings: &mut Vec<String>) -> Vec<Che
         let check = Check::of(finding);
         match finding.code {
             // The checks of the hosts and of their settings include these.
-            Code::Boot | Code::FenceRace | Code::FencingSetup | Code::WaitForAll => {}
+            Code::Boot | Code::EnabledUnit | Code::FenceRace | Code::FencingSetup | Code::WaitForAll => {}
             Code::Stopped => checks.push(check),
             Code::Protection if snapshot.protection.as_ref().is_some_and(is_broken) => checks.push(check),
             _ if finding.problems.iter().any(|it| it.origin == Origin::Fault) => checks.push(check),

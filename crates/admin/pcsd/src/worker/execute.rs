@@ -245,6 +245,7 @@ fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<
             }
             Ok(())
         }
+        N::ClearFencingHistory => fencing::clean_up_history(env, Some(&name)),
         N::AddFencingLevel { level, devices } => {
             level::add(env, &level::NewLevel { level, target: level::Target::Node(name), devices, id: None })
         }

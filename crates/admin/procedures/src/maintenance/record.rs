@@ -8,13 +8,11 @@ use std::collections::BTreeSet;
 use admin::{Env, Error, reports};
 use cib_model::nvset::{self, NvSet};
 use serde::{Deserialize, Serialize};
+use snapshot::rolling::{PROPERTY, set};
 use xml::Document;
 
 use super::Restart;
 use super::replicas::Replicas;
-
-/// The name of the property, and the id of its set. pcs and crmsh check the names in the first set.
-const PROPERTY: &str = "relevo-rolling";
 
 reports! {
     pub(super) enum RecordReport {
@@ -87,10 +85,6 @@ pub struct Record {
     pub(super) known_problems: Option<BTreeSet<String>>,
 }
 
-fn set(cib: &Document) -> Option<NvSet<'_>> {
-    NvSet::of(cib.root_element().path(&["configuration", "crm_config"])?.find_id(PROPERTY)?)
-}
-
 impl Record {
     pub(super) fn stays_drained(&self, node: &str) -> bool {
         self.drained.iter().any(|it| it == node) && self.returning.as_deref() != Some(node)
@@ -101,7 +95,7 @@ impl Record {
     /// # Errors
     /// If it is damaged.
     pub fn read(cib: &Document) -> Result<Option<Record>, Error> {
-        let Some(text) = set(cib).and_then(|set| set.pair(PROPERTY)?.value()) else { return Ok(None) };
+        let Some(text) = snapshot::rolling::record(cib) else { return Ok(None) };
         serde_json::from_str(text)
             .map_err(|error| Error::failed(RecordReport::Unreadable { reason: error.to_string() }))
     }

@@ -9,11 +9,12 @@ use std::path::Path;
 use admin::remote::ssh::Ssh;
 use admin::resource::{self, Selection};
 use admin::store::{FileStore, Store, StoreError};
-use admin::{Env, Error, cluster, program, reports, service};
+use admin::{Env, Error, cluster, program, reports};
 use base::OcfExit;
 use cib_model::resource::{Kind, Resource};
 use cib_model::status;
 use scheduler::ResourceIdx;
+pub(super) use snapshot::units::all as units;
 use sys::child::Spawn;
 use xml::{Document, Element};
 
@@ -90,34 +91,9 @@ pub(super) fn probe_clones(env: &mut Env<'_>, view: &View, node: &str) -> Result
     crate::idle::wait(env, CLONE_PROBES_S, || Ok(())).map(drop)
 }
 
-/// The id of each single resource that is a system service, and the name of its unit.
-pub(super) fn units(cib: &Document) -> Vec<(String, String)> {
-    let state = scheduler::ClusterState::read(cib.clone(), &admin::verify::scheduler_options());
-    let mut found = Vec::new();
-    for (resource, _) in state.resources().filter(|(it, _)| it.is_primitive() && !it.is_orphan) {
-        let agent = resource.agent();
-        let is_service = matches!(agent.class.as_deref(), Some("systemd" | "service" | "lsb"));
-        let unit = agent.kind.as_deref().filter(|name| agents::systemd::is_unit_name(name));
-        if let Some(unit) = unit.filter(|_| is_service && resource.instance.is_none()) {
-            found.push((resource.configured_id().to_string(), unit.to_string()));
-        }
-    }
-    found
-}
-
 /// A warning for each single resource that this host, which is called `node`, also starts at boot.
 pub fn enabled_units(cib: &Document, node: &str) -> Vec<String> {
-    let warning = |(id, unit): (String, String)| {
-        format!(
-            "the unit {unit} is enabled on {node}, so a boot or a package update starts a second copy of {id}; \
-             run 'systemctl disable {unit}' there"
-        )
-    };
-    units(cib)
-        .into_iter()
-        .filter(|(_, unit)| service::any(service::State::Enabled, &[unit]))
-        .map(warning)
-        .collect()
+    snapshot::units::enabled(cib, node).iter().map(|it| it.finding().line()).collect()
 }
 
 /// Probes the single resources on the local node, and stops the stray copies where that affects no other node.

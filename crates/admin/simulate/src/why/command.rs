@@ -7,7 +7,7 @@ use std::sync::Arc;
 use base::ExitCode;
 use base::iso8601::Zone;
 use cib_model::vip::{self, Part};
-use health::{Facts, Health};
+use health::Health;
 use scheduler::{Schedule, Settings};
 use serde_json::{Value, json};
 use status::fencing::Known;
@@ -25,8 +25,8 @@ pub struct Args {
     pub resource: Option<String>,
     pub file: Option<PathBuf>,
     pub json: bool,
-    /// What the event log adds to the health of the running cluster.
-    pub facts: Facts,
+    /// Gives the health of the running cluster, with the blocks of its status.
+    pub health: Option<fn(&Schedule) -> Health>,
     /// Removes secrets from what agents have written into the CIB.
     pub mask: fn(Arc<Document>) -> Arc<Document>,
 }
@@ -70,7 +70,7 @@ fn run(
             .unwrap_or_default()
     };
 
-    let health = args.file.is_none().then(|| Health::of(&schedule, &args.facts));
+    let health = args.health.filter(|_| args.file.is_none()).map(|of| of(&schedule));
     let cib = &schedule.state.config.cib;
     let resource = args.resource.as_deref().map(|name| vip::resource_id(cib, name));
     let health_text = health.as_ref().map(|it| health_lines(&schedule, it, resource)).unwrap_or_default();
@@ -111,8 +111,8 @@ fn health_lines(schedule: &Schedule, health: &Health, id: Option<&str>) -> Strin
     let members = state.find(id).into_iter().flat_map(|it| state.config.subtree(it));
     let ids: BTreeSet<&str> =
         members.map(|it| state.resource(it).configured_id().as_str()).chain([id]).collect();
-    let problems: String =
-        ids.iter().flat_map(|id| health.problems_of(id)).map(|it| format!("  {it}\n")).collect();
+    let blocks = health.blocks_of(|it| it.resource.as_deref().is_some_and(|id| ids.contains(id)));
+    let problems: String = blocks.iter().map(|it| format!("  {}\n", it.summary())).collect();
     format!("Health: {}\n{problems}", level.name())
 }
 

@@ -213,8 +213,11 @@ fn an_outage_names_the_failures_of_the_resources_that_it_needs() {
 fn an_alert_counts_the_failures_that_it_omits() {
     let mut dc = Dc::new(6, 4);
     dc.run(&cluster(&primitives(&["a"]), &[&["a:full"][..]; 6]));
-    let [_, cause, _] = dc.alert();
-    assert!(cause.matches("failed on").count() == 4 && cause.contains("2 more"), "{cause}");
+    let lines = Vec::from_iter(dc.incident().blocks()[0].lines().into_iter().map(|it| it.text));
+    assert!(
+        lines[..5].iter().all(|it| it.contains("failed on")) && lines[5].starts_with("1 more"),
+        "{lines:?}"
+    );
 }
 
 /// The address `a` runs on n1, and its check passes on both nodes.
@@ -389,4 +392,104 @@ fn a_missing_primary_names_the_node_in_standby() {
     for text in [block.join(" | "), dc.alert()[1].clone()] {
         assert!(text.contains("n3 could run an instance of db, but is in standby"), "{text}");
     }
+}
+
+#[test]
+fn a_node_that_is_fenced_during_its_drain_stays_an_incident() {
+    let standby = "<node id='3' uname='n3'><instance_attributes id='s3'><nvpair id='w' name='standby' value='on'/>\
+        </instance_attributes></node>";
+    let cib = cluster(&primitives(&["a"]), &[&["a"], &[], &["offline"]])
+        .replace("<node id='3' uname='n3'/>", standby);
+
+    let mut dc = Dc::new(3, 2);
+    dc.note(json!({"event": "fenced", "node": "n3", "action": "reboot", "by": "n1"}));
+    dc.run(&cib);
+    assert!(dc.incident().is_open() && dc.alert()[1].contains("n3 was fenced by n1"), "{:?}", dc.incident());
+}
+
+#[test]
+fn a_failed_fencing_is_quoted_although_the_fencer_has_not_seen_the_loss() {
+    let device = "<primitive id='f' class='stonith' type='fence_x'/>";
+    let cib = cluster(&(primitives(&["a"]) + device), &[&[], &[], &["offline"]])
+        .replace("name='stonith-enabled' value='false'", "name='stonith-enabled' value='true'")
+        .replace("expected='down'", "expected='member'");
+
+    let mut dc = Dc::new(3, 2);
+    let waiting = dc.run(&cib).digest()[0].block();
+    assert!(waiting.last_resort.is_some() && waiting.steps[0].text == "pcs status --full", "{waiting:?}");
+
+    dc.note(json!({"event": "fenced", "node": "n3", "action": "reboot", "by": "n1", "failure": "jammed"}));
+    let status = blocks(&dc.run(&cib)).concat().join(" | ");
+    for text in [status, dc.alert()[1].clone()] {
+        assert!(text.contains("jammed") && !text.contains("not started"), "{text}");
+    }
+}
+
+#[test]
+fn an_address_that_follows_a_role_needs_no_repair_of_the_replica() {
+    let own = |id: &str, pairs: &str| {
+        format!(
+            "<meta_attributes id='{id}-m'><nvpair id='{id}-o' name='relevo-vip' value='a'/>{pairs}</meta_attributes>"
+        )
+    };
+    let role = format!("<nvpair id='r' name='{}' value='true'/>", cib_model::vip::ROLE_CHECK);
+    let resources = format!(
+        "<primitive id='a' class='ocf' provider='heartbeat' type='IPaddr2'>{}</primitive>\
+         <primitive id='a-require' class='ocf' provider='relevo' type='healthcheck'>{}</primitive>",
+        own("a", ""),
+        own("a-require", &role)
+    );
+    let ban = "<constraints><rsc_location id='relevo-a-require' rsc='a'><rule id='x' score='-INFINITY'>\
+        <expression id='e' attribute='a-require' operation='eq' value='0'/></rule></rsc_location></constraints>";
+    let cib = cluster(&resources, &[&["a", "a-require=1000"], &["a-require=0"]])
+        .replace("pacemaker' type='Stateful", "heartbeat' type='IPaddr2")
+        .replace("<constraints/>", ban);
+
+    let snapshot = of_text(&cib, &Outside::default());
+    assert_eq!(snapshot.health.primitives["a"].failover, health::Failover::WithRole);
+    assert!(snapshot.findings.iter().all(|it| it.code != Code::NoSurvivor), "{:?}", snapshot.findings);
+}
+
+#[test]
+fn an_address_is_down_while_its_gain_fails() {
+    let end = "</instance_attributes></transient_attributes>";
+    let warning =
+        "<nvpair id='w' name='a-check-warning' value='the command for the gain has failed: token expired'/>";
+    let failing = checked_address().replacen(end, &format!("{warning}{end}"), 1);
+
+    let mut dc = Dc::new(2, 1);
+    dc.run(&checked_address());
+    let status = dc.run(&failing);
+    assert_eq!((status.health.level, dc.incident().severity()), (Level::Down, Urgency::Critical));
+    assert_eq!(status.health.problems.len(), 1, "{:?}", status.health.problems);
+
+    let [impact, cause, _] = dc.alert();
+    assert!(
+        impact == "a is down" && cause.contains("--on-gain") && cause.contains("token expired"),
+        "{cause}"
+    );
+}
+
+#[test]
+fn a_rolling_run_keeps_its_node_drained() {
+    let record = r#"{"pending":["n2"],"failure":"exit status 100"}"#;
+    let set = format!(
+        "<cluster_property_set id='relevo-rolling'><nvpair id='r' name='relevo-rolling' value='{record}'/>\
+         </cluster_property_set></crm_config>"
+    );
+    let cib = cluster(&primitives(&["a"]), &[&["a"], &["standby=on"]]).replace("</crm_config>", &set);
+
+    let text = blocks(&of_text(&cib, &Outside::default())).concat().join(" | ");
+    assert!(text.contains("has stopped at n2 | exit status 100 | relevo rolling status"), "{text}");
+    assert!(!text.contains("unstandby"), "{text}");
+}
+
+#[test]
+fn a_start_that_fails_for_another_reason_is_news() {
+    let marks = |history: &str| {
+        let snapshot = of_text(&cluster(&primitives(&["a"]), &[&["a"], &[history]]), &Outside::default());
+        snapshot.health.blocks_of(|_| true).remove(0).marks
+    };
+    assert_eq!(marks("a:no space"), marks("a:no space"));
+    assert_ne!(marks("a:no space"), marks("a:no login"));
 }

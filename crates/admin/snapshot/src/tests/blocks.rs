@@ -76,7 +76,7 @@ pub(super) fn blocks(snapshot: &Snapshot) -> Vec<Vec<String>> {
     for topic in snapshot.digest().iter().filter(|it| it.lead.is_none_or(|it| it.code != Code::Protection)) {
         let mut lines = vec![topic.title.to_string()];
         lines.extend(topic.causes.iter().map(ToString::to_string));
-        lines.extend(shown(&topic.remedy));
+        lines.extend(topic.steps.iter().map(ToString::to_string));
         all.push(lines);
     }
     all
@@ -199,7 +199,7 @@ fn only_a_cluster_of_addresses_needs_no_step_for_its_missing_fencing() {
         <nvpair id='v' name='ip' value='192.0.2.1'/></instance_attributes></primitive>";
     let has_step = |resources: &str| {
         let snapshot = of_text(&cluster(resources, &[&[], &[]]), &Outside::default());
-        snapshot.digest().iter().any(|it| it.remedy == Some(Remedy::Protect))
+        snapshot.digest().iter().any(|it| it.steps == [Remedy::Protect])
     };
     assert!(!has_step(address));
     assert!(has_step(&(primitives(&["a"]) + address)));

@@ -1,6 +1,8 @@
 mod alerts;
 mod blocks;
 
+use status::Remedy;
+
 use super::*;
 
 const CIB: &str = "<cib crm_feature_set='3.16.1' admin_epoch='0' epoch='12' num_updates='3' have-quorum='1' dc-uuid='1' \
@@ -316,7 +318,9 @@ fn a_node_in_wait_for_all_gets_advice() {
     assert!(!snapshot.has_quorum);
     assert_eq!([snapshot.nodes[0].state, snapshot.nodes[1].state], [NodeState::Pending, NodeState::Offline]);
     let fixes: Vec<String> = snapshot.findings.iter().filter_map(|warning| shown(&warning.remedy)).collect();
-    assert!(fixes.iter().any(|fix| fix.starts_with("pcs quorum unblock ")), "{fixes:?}");
+    let block = snapshot.digest()[0].block();
+    assert!(block.steps[0].text.contains("check the network"), "{block:?}");
+    assert_eq!(block.last_resort.unwrap().text, "pcs quorum unblock");
     assert!(
         !fixes.iter().any(|fix| fix.contains("stonith confirm")),
         "nobody is known to be lost: {fixes:?}"
@@ -640,7 +644,7 @@ fn the_first_failure_of_a_hook_is_no_failed_check() {
 }
 
 #[test]
-fn a_drain_in_progress_advises_waiting() {
+fn a_drain_in_progress_needs_no_step() {
     let stopping = "expected='member'><lrm id='2'><lrm_resources><lrm_resource id='db' class='lsb' type='x'>\
         <lrm_rsc_op id='db_last_0' operation_key='db_stop_0' operation='stop' interval='0' call-id='-1' rc-code='193' \
         op-status='-1' transition-key='1:2:0:x' transition-magic='-1:193;1:2:0:x' last-rc-change='990'/>\
@@ -651,6 +655,7 @@ fn a_drain_in_progress_advises_waiting() {
         .replace("</resources>", "<primitive id='db' class='lsb' type='x'/></resources>")
         .replace("expected='member'/>", stopping);
     let snapshot = of_text(&cib, &Outside::default());
-    assert_finding(&snapshot, &["db is being moved off n2", "Next: wait"]);
+    assert_finding(&snapshot, &["db is being moved off n2"]);
+    assert!(snapshot.health.problems_of("db").all(|it| it.remedy.is_none()));
     assert_eq!(snapshot.health.services["db"], health::Level::Down);
 }

@@ -273,6 +273,11 @@ fn a_node_that_waits_says_since_when_for_what_and_what_a_person_can_do() {
         assert!(lines[0].contains(part), "{lines:?}");
     }
     assert!(notice_lines(&cluster, || None)[0].contains("fencing has not started yet"));
+
+    // After a power cut, no fencer has seen the node leave.
+    let history = history.replace("relevo-lost-since='60'", "");
+    let known = Some(Ok(FenceHistory::read(&Document::parse(&history).unwrap())));
+    assert!(notice_lines(&cluster, || known)[0].contains("the last attempt failed: jammed"));
 }
 
 #[test]

@@ -101,6 +101,8 @@ pub struct PendingFencing {
     pub summary: Text,
     /// How far the fencing has got.
     pub progress: Text,
+    /// Why the last attempt has failed, in the words of the device.
+    pub last_failure: Option<String>,
     /// The safe next step, once an attempt has failed or while the cluster manages no resource and so makes none.
     pub remedy: Option<Remedy>,
     /// The step that corrupts data if the node is still running.

@@ -74,6 +74,19 @@ actions! {
         "Confirme solo después de comprobar que el nodo está apagado. Si sigue encendido, sus recursos se ejecutarán en dos nodos, lo que puede destruir datos.",
     );
 
+    pub static CLEAR_FENCING_HISTORY: Action = Action::new(
+        "fence-history-cleanup",
+        ("Clear the failure after the repair", "Borrar el fallo tras la reparación"),
+        Privilege::Fence,
+        &[Fixed("pcs stonith history cleanup"), Required(NODE)],
+        |form| on_node(form, N::ClearFencingHistory),
+    )
+    .about(NODE)
+    .note(
+        "The cluster forgets its attempts to fence this node. That does not test the device.",
+        "El clúster olvida sus intentos de fencing de este nodo. Esto no prueba el dispositivo.",
+    );
+
     pub static DEVICE_CREATE: Action = Action::new(
         "device-create",
         ("Create fence device", "Crear dispositivo de fencing"),

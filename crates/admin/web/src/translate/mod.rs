@@ -15,7 +15,7 @@ use base::Text;
 use event_log::health::Problem;
 use event_log::history::GapReason;
 use event_log::incident::{FenceCause, Trigger};
-use snapshot::{Cause, Finding};
+use snapshot::{Finding, Observation};
 use status::Remedy;
 use status::protection::Verdict;
 
@@ -44,12 +44,14 @@ impl Translate for Trigger {}
 impl Translate for FenceCause {}
 impl Translate for Verdict {}
 
-impl Translate for Cause {
+impl Translate for Observation {
     fn spanish(&self) -> String {
         match self {
-            Cause::Scheduler(reason) => reason.spanish(),
-            Cause::Reported(text) => text.spanish(),
-            Cause::Of(summary, cause) => format!("{summary:#}: {}", cause.spanish()),
+            Observation::Scheduler(reason) => reason.spanish(),
+            Observation::Finding { summary, cause: Some(cause) } => {
+                format!("{summary:#}: {}", cause.spanish())
+            }
+            other => other.describe().spanish,
         }
     }
 }

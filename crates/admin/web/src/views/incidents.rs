@@ -42,6 +42,18 @@ fn outcome(l: Language, incident: &Incident, now_ms: i64) -> String {
     format!("{}; {}", brief.impact.text(l), brief.place.text(l))
 }
 
+/// The stored causes are in English, so these come from the status.
+fn present_causes(l: Language, snapshot: &Snapshot, incident: &Incident) -> Vec<String> {
+    let mut causes = Vec::from_iter(incident.recent_fault().map(|it| it.text(l)));
+    for topic in snapshot.digest() {
+        if topic.problems.iter().any(|shown| incident.problems.iter().any(|it| it.is_like(shown))) {
+            causes.push(topic.title.text(l));
+            causes.extend(topic.causes.iter().map(|it| it.text(l)));
+        }
+    }
+    causes
+}
+
 fn state(l: Language, incident: &Incident) -> Html {
     match incident.state {
         State::Open if incident.severity() == Severity::Critical => {
@@ -121,7 +133,7 @@ pub(super) fn one(snapshot: &Snapshot, id: &str, view: &View, viewer: &Viewer) -
                 @if let Some(change) = &incident.change { dt { (l.say("Preceded by", "Precedido por")) } dd { (change.text(l)) } }
                 dt { (l.say("Outcome", "Resultado")) } dd { (outcome(l, incident, now_ms)) }
                 @if incident.is_open() {
-                    @for cause in incident.present_causes() { dt { (l.say("Present cause", "Causa actual")) } dd { (cause.text(l)) } }
+                    @for cause in present_causes(l, snapshot, incident) { dt { (l.say("Present cause", "Causa actual")) } dd { (cause) } }
                 }
                 @for fencing in &incident.fencing { dt { "Fencing" } dd { (fencing.text(l)) } }
             }

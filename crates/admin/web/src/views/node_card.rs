@@ -202,7 +202,7 @@ impl Cards<'_> {
 
 /// The text of a card that lists no resource. Without fencing, the cluster only assumes that a lost node runs none.
 fn without_resources(l: Language, snapshot: &Snapshot, node: &Node) -> &'static str {
-    if snapshot.is_fencing_off && node.absence == Some(Absence::Lost) {
+    if snapshot.is_fencing_off && matches!(node.absence, Some(Absence::Lost(_))) {
         l.say(
             "Not fenced: it may still be running resources",
             "Sin fencing: puede que siga ejecutando recursos",

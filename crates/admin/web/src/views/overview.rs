@@ -55,7 +55,7 @@ fn is_risk(topic: &Topic<'_>, snapshot: &Snapshot) -> bool {
 fn by_remedy<'a, 'b>(risks: &'a [Topic<'b>]) -> Vec<Vec<&'a Topic<'b>>> {
     let mut groups: Vec<Vec<&Topic<'_>>> = Vec::new();
     for topic in risks {
-        match groups.iter_mut().find(|group| group.iter().all(|other| other.remedy == topic.remedy)) {
+        match groups.iter_mut().find(|group| group.iter().all(|other| other.steps == topic.steps)) {
             Some(group) => group.push(topic),
             None => groups.push(vec![topic]),
         }
@@ -118,9 +118,9 @@ fn notice(topic: &Topic<'_>, view: &View, viewer: &Viewer) -> Html {
                     p { b { (l.say("Preceded by: ", "Precedido por: ")) } (change.text(l)) }
                 }
             }
-            @if is_problem && topic.remedy.is_some() { b { (l.say("Next:", "Siguiente paso:")) } }
+            @if is_problem && !topic.steps.is_empty() { b { (l.say("Next:", "Siguiente paso:")) } }
             @if let Some(finding) = topic.lead { (remedies(viewer, view, finding)) }
-            @else if let Some(remedy) = &topic.remedy { (fix(viewer, view, remedy)) }
+            @for step in topic.steps.iter().skip(usize::from(topic.lead.is_some())) { (fix(viewer, view, step)) }
             @if let Some(incident) = topic.incident { (reference(incident, viewer)) }
         }
     }

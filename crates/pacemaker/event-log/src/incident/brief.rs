@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use base::{Text, text};
 
 use super::{Bound, Failure, Incident, Place, Trigger, Wait};
-use crate::health::{Problem, Reason};
+use crate::diagnosis::Block;
+use crate::health::{Origin, Problem, Reason};
 use crate::history::duration;
 use crate::one_line;
 
@@ -67,13 +68,13 @@ pub fn name_services<'a>(
     }
 }
 
-pub(super) fn explained(problem: &Problem) -> Text {
+fn explained(problem: &Problem) -> Text {
     problem.explanation.as_ref().map_or_else(|| problem.describe(), Text::from)
 }
 
 /// What is known about a cause in few words: its node, and what an agent or a check has reported there.
-struct ShortCause<'a> {
-    node: Option<&'a str>,
+struct ShortCause {
+    node: Option<String>,
     words: String,
 }
 
@@ -84,15 +85,31 @@ impl Incident {
         if let Some(aftermath) = self.aftermath() {
             place = text!("{place}; {aftermath}", "{place:#}; {aftermath:#}");
         }
-        Brief { impact: self.impact(now_ms), cause: self.brief_cause(), place, next: self.next_step() }
+        Brief {
+            impact: self.impact(now_ms),
+            cause: self.brief_cause(),
+            place,
+            next: self.next_steps().into_iter().next(),
+        }
     }
 
     /// The impact and the cause in one line.
     #[must_use]
     pub fn headline(&self, now_ms: i64) -> String {
-        let impact = self.impact(now_ms).english;
-        let cause = self.brief_cause().english;
-        one_line(&if cause.starts_with(&impact) { cause } else { format!("{impact}: {cause}") })
+        let began_twice = self.cause.as_ref().is_some_and(|it| matches!(it.reason, Reason::RunsTwice { .. }));
+        let line = if self.is_titled_by_fault(now_ms) {
+            self.brief_cause().english
+        } else if began_twice && !self.is_open() && !self.is_split && !self.duplicates.is_empty() {
+            self.impact(now_ms).english
+        } else {
+            format!("{}: {}", self.impact(now_ms), self.brief_cause())
+        };
+        one_line(&line)
+    }
+
+    /// Whether its impact is the title of its first block, with which its causes begin.
+    fn is_titled_by_fault(&self, now_ms: i64) -> bool {
+        self.measured_impact(now_ms).is_none() && self.blocks().first().is_some_and(Block::has_fault_as_title)
     }
 
     /// The headline as the subject of a message. If that is too long, it has the most complete form of the cause that fits.
@@ -100,8 +117,8 @@ impl Incident {
     pub fn subject(&self, label: &str, now_ms: i64) -> String {
         let impact = one_line(&format!("{label}: {}", self.impact(now_ms)));
         let mut forms = vec![one_line(&format!("{label}: {}", self.headline(now_ms)))];
-        if let Some(ShortCause { node, words }) = self.short_cause() {
-            let unnamed = node.filter(|node| !words.contains(node));
+        if let Some(ShortCause { node, words }) = self.short_cause(now_ms) {
+            let unnamed = node.filter(|_| !self.is_titled_by_fault(now_ms));
             forms.extend(unnamed.map(|node| one_line(&format!("{impact} ({node}: {words})"))));
             forms.push(one_line(&format!("{impact} ({words})")));
         }
@@ -128,52 +145,54 @@ impl Incident {
             .then(|| format!("{names} found on several nodes at the same time"))
     }
 
-    fn short_cause(&self) -> Option<ShortCause<'_>> {
+    fn short_cause(&self, now_ms: i64) -> Option<ShortCause> {
         if let Trigger::NodeLost { nodes, quorum_lost: true } = &self.trigger
             && (!self.is_open() || self.waits.contains(&Wait::Quorum))
         {
             return Some(ShortCause { node: None, words: format!("no quorum without {}", nodes.join(", ")) });
         }
 
-        // A possible split is the impact, and the loss of its node is the cause.
-        let mut causes = self.lasting_problems().filter(|it| !it.is_possible_split());
-        let lasting = causes.find(|it| it.detail.is_some() || it.resource.is_none());
-        if let Some(problem) = lasting {
+        let blocks = self.blocks();
+        let mut causes = blocks.iter().filter(|it| !it.is_changing).flat_map(|it| &it.causes);
+        let quoted =
+            causes.find_map(|it| Some(ShortCause { node: it.node.clone(), words: it.words.clone()? }));
+        if quoted.is_some() || self.is_titled_by_fault(now_ms) {
+            return quoted;
+        }
+
+        let mut lasting = self.problems.iter().filter(|it| it.origin != Origin::Transition).peekable();
+        let has_lasting = lasting.peek().is_some();
+        if let Some(problem) = lasting.find(|it| it.resource.is_none() && !it.is_possible_split()) {
             return self.short_problem(problem);
         }
         if let Some(Failure { node, reason, .. }) = self.unresolved_failure() {
-            return Some(ShortCause { node: Some(node), words: reason.clone() });
-        }
-        // The first fault may have been repaired, while a problem without a short form lasts.
-        if self.lasting_problems().next().is_some() {
-            return None;
+            return Some(ShortCause { node: Some(node.clone()), words: reason.clone() });
         }
 
         match (&self.cause, &self.trigger) {
+            // The first fault may have been repaired, while a problem without a short form lasts.
+            _ if has_lasting => None,
             (Some(cause), _) => self.short_problem(cause),
             (None, Trigger::OperationFailed { node, reason, .. }) => {
-                Some(ShortCause { node: Some(node), words: reason.clone() })
+                Some(ShortCause { node: Some(node.clone()), words: reason.clone() })
             }
             _ => None,
         }
     }
 
-    fn short_problem<'a>(&self, problem: &'a Problem) -> Option<ShortCause<'a>> {
-        let node = problem.node.as_deref();
-        let is_fenced = self.fencing.iter().any(|it| Some(&*it.node) == node && it.fenced_by.is_some());
-        let words = match (&problem.reason, &problem.detail) {
-            (Reason::NodeOffline, _) if is_fenced => format!("{} was fenced", node?),
-            (Reason::NodeUnclean, Some(failure)) => format!("fencing failed: {failure}"),
-            (Reason::LinkDown { .. }, _) => problem.summary().english,
-            (_, None) if problem.resource.is_none() => problem.summary().english,
-            (_, detail) => {
-                // The detail of a failed operation also names the operation and the node.
-                let detail = detail.as_ref()?;
-                let is_meant = |it: &&Failure| Some(&*it.node) == node && detail.ends_with(&it.reason);
-                self.failures.iter().rfind(is_meant).map_or(detail, |it| &it.reason).clone()
-            }
+    fn short_problem(&self, problem: &Problem) -> Option<ShortCause> {
+        if problem.resource.is_some() {
+            let node = problem.node.clone().filter(|_| problem.is_failed_check());
+            return Some(ShortCause { node, words: problem.detail.clone()? });
+        }
+
+        let fenced =
+            self.fencing.iter().find(|it| Some(&it.node) == problem.node.as_ref() && it.fenced_by.is_some());
+        let words = match fenced {
+            Some(fencing) if problem.reason == Reason::NodeOffline => format!("{} was fenced", fencing.node),
+            _ => problem.summary().english,
         };
-        Some(ShortCause { node, words })
+        Some(ShortCause { node: None, words })
     }
 
     /// The names, and in English the verb that agrees with them. The Spanish sentences need none.

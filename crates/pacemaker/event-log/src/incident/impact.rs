@@ -31,12 +31,23 @@ impl Incident {
         text!("{silenced}; {observed}", "{silenced:#}; {observed:#}")
     }
 
+    /// Without a measurement, it is the title of the status. Nothing is inferred.
     fn observed_impact(&self, now_ms: i64) -> Text {
-        if let Some(present) = self.present_impact() {
-            return present;
+        let title = || self.blocks().first().map(|it| it.title.clone());
+        let hidden = || self.problems.first().map(Problem::summary);
+        self.measured_impact(now_ms).or_else(title).or_else(hidden).unwrap_or_default()
+    }
+
+    /// What the incident itself has observed of its services; `None` if the status has more to say.
+    pub(super) fn measured_impact(&self, now_ms: i64) -> Option<Text> {
+        if let Some(outage) = self.present_impact() {
+            return Some(outage);
+        }
+        if self.may_affect_clients() {
+            return None;
         }
         if let Some(duplicates) = self.duplicate_impact() {
-            return duplicates;
+            return Some(duplicates);
         }
 
         // The downtime is no longer the news after a later outage, or once its cause has been repaired.
@@ -44,18 +55,17 @@ impl Incident {
             && (self.concurrent_outage.is_some()
                 || !self.problems.iter().any(|it| self.has_caused_outage(it)));
         if let Some(downtime) = self.downtime(now_ms).filter(|_| !is_outdated) {
-            return downtime;
+            return Some(downtime);
         }
 
-        match self.problems.first() {
-            Some(problem) => self.risk(problem),
-            None if self.has_unknown_downtime() => {
-                text!("the downtime is unknown", "se desconoce la inactividad")
-            }
-            None if self.concurrent_outage.is_some() => {
-                text!("there was no further downtime", "no hubo más inactividad")
-            }
-            None => text!("no downtime was observed", "no se observó inactividad"),
+        if !self.problems.is_empty() {
+            None
+        } else if self.has_unknown_downtime() {
+            Some(text!("the downtime is unknown", "se desconoce la inactividad"))
+        } else if self.concurrent_outage.is_some() {
+            Some(text!("there was no further downtime", "no hubo más inactividad"))
+        } else {
+            Some(text!("no downtime was observed", "no se observó inactividad"))
         }
     }
 
@@ -82,7 +92,7 @@ impl Incident {
             || matches!(&self.trigger, Trigger::NodeLost { nodes, .. } if nodes.contains(node))
     }
 
-    /// What affects the clients now, or may do so.
+    /// The services that do not work now.
     fn present_impact(&self) -> Option<Text> {
         if self.waits.contains(&Wait::Quorum) {
             return Some(text!("services may be down", "los servicios pueden estar caídos"));
@@ -95,19 +105,16 @@ impl Incident {
             return Some(self.present_outage(down));
         }
 
-        if !failing.is_empty() {
-            return Some(failing_everywhere(&Text::list(&failing)));
-        }
+        (!failing.is_empty()).then(|| failing_everywhere(&Text::list(&failing)))
+    }
 
-        if let Some(problem) =
-            self.problems.iter().find(|it| it.level > Level::Degraded || it.is_possible_split())
-        {
-            return Some(problem.summary());
-        }
-        if let Some((id, _)) = self.places.iter().find(|(_, it)| it.is_contested && self.is_open()) {
-            return Some(text!("the address of {id} is in use twice", "la dirección de {id} está duplicada"));
-        }
-        self.problems.iter().find(|it| matches!(it.reason, Reason::Flapping { .. })).map(Problem::summary)
+    /// Whether a present problem matters more than a downtime that has ended.
+    fn may_affect_clients(&self) -> bool {
+        let is_contested = self.places.values().any(|it| it.is_contested);
+        self.problems.iter().any(|it| {
+            let is_flapping = matches!(it.reason, Reason::Flapping { .. });
+            it.level > Level::Degraded || it.is_possible_split() || is_flapping || is_contested
+        })
     }
 
     /// A service that is not confirmed stopped may still be serving its clients.
@@ -126,24 +133,6 @@ impl Incident {
             (_, []) => down,
             ([], _) => doubtful,
             _ => text!("{down}, and {doubtful}", "{down:#}, y {doubtful:#}"),
-        }
-    }
-
-    /// The impact of a fault despite which the services work.
-    fn risk(&self, problem: &Problem) -> Text {
-        let have_spares = !self.places.is_empty() && self.places.values().all(|it| it.has_spare);
-        match problem.reason {
-            Reason::Unfenceable | Reason::FenceDeviceFailed => {
-                text!("fencing does not work", "el fencing no funciona")
-            }
-            // Nothing shows that these affect a failover.
-            Reason::CheckFailed { since_ms: None }
-            | Reason::LinkDown { .. }
-            | Reason::DiskFull { .. }
-            | Reason::FailureIgnored
-            | Reason::Other => problem.summary(),
-            _ if have_spares => text!("redundancy is reduced", "hay menos redundancia"),
-            _ => text!("failover is at risk", "la conmutación está en riesgo"),
         }
     }
 

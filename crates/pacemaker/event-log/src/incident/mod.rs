@@ -20,6 +20,7 @@ pub use impact::failing_everywhere;
 pub use timeline::locate;
 
 use crate::decision::Action;
+use crate::diagnosis::Block;
 use crate::health::{Level, Problem, Reason};
 use crate::history::{Interval, OPEN, Outage, downtimes_ms};
 
@@ -46,6 +47,9 @@ pub struct Incident {
     pub change: Option<Trigger>,
     /// The faults that keep it open, the worst first.
     pub problems: Vec<Problem>,
+    /// The blocks in which the status shows those faults; `None` if its keeper has stored none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Vec<Block>>,
     /// The resources that were found running twice.
     pub duplicates: Vec<Problem>,
     /// The periods in it for which this node cannot tell what was running.
@@ -282,6 +286,7 @@ impl Incident {
             cause: None,
             change: None,
             problems: Vec::new(),
+            diagnosis: None,
             duplicates: Vec::new(),
             unobserved: Vec::new(),
             observer: None,
@@ -306,6 +311,7 @@ impl Incident {
         self.state = state;
         self.updated_ms = at_ms;
         self.problems.clear();
+        self.diagnosis = None;
         self.waits.clear();
         self.absent_nodes.clear();
         for period in self.unobserved.iter_mut().filter(|it| it.to_ms == OPEN) {

@@ -1,96 +1,78 @@
-//! What an open incident says about the present. It follows from the problems that last, and not from the first fault.
+//! What an open incident says about the present. It quotes the blocks of the status, and not its first fault.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
 
-use base::{Text, text};
+use base::Text;
 
-use super::brief::explained;
 use super::{Failure, Incident, Trigger, Wait};
-use crate::health::{Origin, Problem, Reason};
-
-/// Whether a problem only says that a service is unavailable, as the impact does.
-fn is_symptom(problem: &Problem) -> bool {
-    matches!(problem.reason, Reason::NotRunning | Reason::NoPrimary | Reason::Unconfirmed)
-        && problem.explanation.is_none()
-        && problem.detail.is_none()
-}
+use crate::diagnosis::{Block, Step};
+use crate::health::Problem;
 
 impl Incident {
-    /// The problems that the cluster does not end by itself, the most urgent first.
-    pub(super) fn lasting_problems(&self) -> impl Iterator<Item = &Problem> {
-        self.problems.iter().filter(|it| it.origin != Origin::Transition)
+    /// The blocks of the status that show its problems, the most severe first.
+    #[must_use]
+    pub fn blocks(&self) -> Cow<'_, [Block]> {
+        match &self.diagnosis {
+            Some(blocks) => Cow::Borrowed(blocks),
+            None => self.problems.iter().map(Block::of_problem).collect(),
+        }
+    }
+
+    /// The fault from which the cluster is recovering, if the status no longer shows a cause.
+    #[must_use]
+    pub fn recent_fault(&self) -> Option<Text> {
+        let lacks_cause = |it: &Block| it.is_changing || (it.is_outage && it.causes.is_empty());
+        let failure = self.unresolved_failure().or(self.failures.last());
+        let is_present = |first: &Problem| self.problems.iter().any(|it| it.is_like(first));
+        if !self.blocks().iter().all(lacks_cause)
+            || (failure.is_none() && self.cause.as_ref().is_some_and(is_present))
+        {
+            return None;
+        }
+        Some(failure.map_or_else(|| self.first_fault(), Failure::describe))
     }
 
     /// Why it is open, the most urgent cause first. Never empty.
     #[must_use]
     pub fn present_causes(&self) -> Vec<Text> {
-        let mut all = self.failed_fencing();
-        all.extend(self.lasting_problems().filter(|it| !is_symptom(it)).map(explained));
+        let mut all = Vec::from_iter(self.recent_fault());
+        let mut named = Vec::new();
+        let blocks = self.blocks();
+        for block in blocks.iter() {
+            if block.has_fault_as_title() {
+                all.push(block.summary().into());
+                continue;
+            }
+            // One slow operation keeps all of its dependents down.
+            for cause in &block.causes {
+                if !named.contains(&cause) {
+                    named.push(cause);
+                    all.push(cause.text.as_str().into());
+                }
+            }
+        }
 
-        // While the cluster is recovering, the cause is the fault from which it recovers.
         if all.is_empty() {
-            let progress = self.problems.iter().find(|it| !is_symptom(it));
-            if progress.is_none_or(|it| it.explanation.is_none()) {
-                let failure = self.unresolved_failure().or(self.failures.last());
-                all.push(failure.map_or_else(|| self.first_fault(), Failure::describe));
-            }
-            all.extend(progress.map(explained));
+            all.push(self.first_fault());
         }
-
-        // An explanation joins several statements, one of which may be all that a lesser problem has.
-        let mut distinct: Vec<Text> = Vec::new();
-        for cause in all {
-            let statement = format!("; {cause}; ");
-            if !distinct.iter().any(|earlier| format!("; {earlier}; ").contains(&statement)) {
-                distinct.push(cause);
-            }
-        }
-        distinct
+        all
     }
 
-    /// The failed fencing for which it waits, unless one of its own problems states that.
-    fn failed_fencing(&self) -> Vec<Text> {
-        let mut found = Vec::new();
-        for record in self.fencing.iter().filter(|it| it.fenced_by.is_none()) {
-            let node = &record.node;
-            let is_awaited = self.waits.contains(&Wait::Fencing { node: node.clone() });
-            let is_stated = self
-                .problems
-                .iter()
-                .any(|it| it.reason == Reason::NodeUnclean && it.node.as_ref() == Some(node));
-            if let Some(reason) = record.last_failure.as_ref().filter(|_| is_awaited && !is_stated) {
-                found.push(text!(
-                    "fencing of {node} failed: {reason}",
-                    "el fencing de {node} falló: {reason}"
-                ));
-            }
-        }
-        found
-    }
-
-    /// The remedies of its lasting problems. The keeper of an earlier release records none.
+    /// The steps of its blocks, or else a query. It is empty once the incident has ended.
     #[must_use]
-    pub fn remedies(&self) -> BTreeSet<&str> {
-        self.lasting_problems().filter_map(|it| it.remedy.as_deref()).collect()
-    }
+    pub fn next_steps(&self) -> Vec<String> {
+        let mut steps: Vec<Step> = Vec::new();
+        for step in self.blocks().iter().flat_map(|it| &it.steps) {
+            if !steps.contains(step) {
+                steps.push(step.clone());
+            }
+        }
 
-    /// Why the services of its lasting problems have last failed to start. After a cleanup, another reason may need another repair.
-    pub(super) fn start_failures(&self) -> impl Iterator<Item = &str> {
-        self.lasting_problems().filter(|it| it.remedy.is_some()).filter_map(|problem| {
-            let resource = problem.resource.as_ref()?;
-            let node = problem.node.as_ref()?;
-            let is_meant =
-                |it: &&Failure| it.operation == "start" && it.resource == *resource && it.node == *node;
-            self.failures.iter().rfind(is_meant).map(|it| it.reason.as_str())
-        })
-    }
-
-    /// `None` once it has ended.
-    pub(super) fn next_step(&self) -> Option<String> {
-        let remedy = self.lasting_problems().chain(&self.problems).find_map(|it| it.remedy.clone());
-        let inquiry =
-            self.unavailable().next().map_or("relevo status".into(), |id| format!("relevo why {id}"));
-        self.is_open().then(|| remedy.unwrap_or(inquiry))
+        if steps.is_empty() && self.is_open() {
+            let query = self.unavailable().next().map(|id| format!("relevo why {id}"));
+            return vec![query.unwrap_or("relevo status".into())];
+        }
+        steps.iter().map(Step::line).collect()
     }
 
     /// The latest failure that still keeps a resource from working.

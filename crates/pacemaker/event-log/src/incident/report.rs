@@ -161,7 +161,7 @@ impl Incident {
         if self.is_open() {
             facts.extend(self.present_causes().iter().map(|cause| format!("Present cause: {cause}")));
         }
-        facts.extend(brief.next.map(|step| format!("Next: {step}")));
+        facts.extend(self.next_steps().iter().map(|step| format!("Next: {step}")));
         facts.push(format!("Detected: {}", time(self.began_ms)));
         if self.state == State::Resolved {
             facts.push(format!("Ended: {}", time(self.updated_ms)));
@@ -279,7 +279,7 @@ impl Serialize for Incident {
             "began_ms": self.began_ms, "ended_ms": (self.state == State::Resolved).then_some(self.updated_ms),
             "outages": self.outages.iter().map(outage).collect::<Vec<_>>(), "failures": self.failures,
             "fencing": self.fencing, "decisions": self.decisions, "waits": self.waits,
-            "absent_nodes": self.absent_nodes, "next_steps": self.next_step().as_slice(),
+            "absent_nodes": self.absent_nodes, "next_steps": self.next_steps(),
             "severity": self.severity(), "cause": self.cause, "change": self.change, "problems": self.problems,
             "duplicates": self.duplicates, "unobserved": self.unobserved.iter().map(period).collect::<Vec<_>>(),
         })

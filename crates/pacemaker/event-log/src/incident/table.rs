@@ -70,9 +70,10 @@ pub struct Delivery {
     pub failures: u32,
     /// The severity of the last message that arrived.
     pub sent: Option<Severity>,
-    /// The [advice](Row::advice) of that message; `None` if an earlier release has sent it, or if the alert has ended.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub advice: Option<BTreeSet<String>>,
+    /// The [marks](crate::diagnosis::Block::marks) of the status that the target last received while this was its leading
+    /// alert; `None` if the alert has ended.
+    #[serde(rename = "advice", skip_serializing_if = "Option::is_none")]
+    pub marks: Option<BTreeSet<String>>,
 }
 
 impl Delivery {
@@ -89,18 +90,9 @@ impl Delivery {
         self.failures = 0;
     }
 
-    /// Notes the advice of a message that has arrived.
-    pub fn record_advice(&mut self, advice: &BTreeSet<String>) {
-        self.advice = (self.sent > Some(Severity::Info)).then(|| advice.clone());
-    }
-
-    /// Whether there is something to do, and the last message has advised something else.
-    #[must_use]
-    pub fn is_outdated(&self, row: &Row) -> bool {
-        self.advice.as_ref().is_some_and(|sent| {
-            let advice = row.advice();
-            !advice.is_empty() && advice != *sent
-        })
+    /// Notes the status in a message that has arrived.
+    pub fn record_marks(&mut self, marks: &BTreeSet<String>) {
+        self.marks = (self.sent > Some(Severity::Info)).then(|| marks.clone());
     }
 }
 
@@ -151,14 +143,6 @@ impl Row {
             let own = self.deliveries.entry(target.clone()).or_default();
             *own = delivery.max(own).clone();
         }
-    }
-
-    /// A short id for each remedy, and for each failed start that a remedy asks to repair.
-    /// It is empty while the cluster is working on all problems itself.
-    #[must_use]
-    pub fn advice(&self) -> BTreeSet<String> {
-        let remedies = self.incident.remedies().into_iter();
-        remedies.chain(self.incident.start_failures()).map(crate::short_id).collect()
     }
 
     /// Equal for two copies that need no merging.

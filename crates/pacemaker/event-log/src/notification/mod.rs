@@ -4,6 +4,7 @@
 
 mod options;
 mod outbox;
+mod status;
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -11,6 +12,7 @@ use cib_model::nvset::{self, SetKind};
 pub use options::Options;
 pub use outbox::{Due, Outbox, Turn};
 use serde::{Deserialize, Serialize};
+pub use status::Status;
 use xml::{Document, Element};
 
 use crate::incident::Severity;

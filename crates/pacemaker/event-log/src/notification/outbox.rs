@@ -3,17 +3,18 @@
 //! The nodes take turns: the number of failed attempts, which all of them know, selects the next sender.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Attempt, Target};
+use super::status::Difference;
+use super::{Attempt, Status, Target};
 use crate::incident::table::{Delivery, Row};
 use crate::incident::{Incident, Severity, State};
 
 /// How long an incident may develop before its first message.
 const DELAY_MS: u64 = 2_500;
-/// How long another severity or remedy must last before an open incident is sent again.
+/// How long another severity or status must last before an open incident is sent again.
 const UPDATE_MS: u64 = 5_000;
 /// The pauses after all nodes have failed. The last one is repeated.
 const RETRY_MS: [u64; 4] = [5_000, 15_000, 30_000, 120_000];
@@ -35,6 +36,7 @@ pub struct Due {
     pub row: Row,
     /// Further incidents that ended before the target was told of them.
     pub merged: Vec<Row>,
+    pub status: Status,
 }
 
 impl Due {
@@ -70,17 +72,17 @@ struct News {
     delivery: Delivery,
     /// Only for a repeated alert, because the first one and a retry must not wait for an incident to settle.
     severity: Option<Severity>,
-    /// Only if the severity is the same as before, so that changing remedies cannot hold back a new severity.
-    advice: Option<BTreeSet<String>>,
+    /// Only if the severity is the same as before, so that a changing status cannot hold back a new severity.
+    difference: Option<Difference>,
 }
 
 impl News {
-    fn of(row: &Row, delivery: &Delivery, severity: Severity) -> News {
+    fn of(delivery: &Delivery, severity: Severity, difference: Option<Difference>) -> News {
         let is_repeat = delivery.sent.is_some() && delivery.failures == 0;
         News {
             delivery: delivery.clone(),
             severity: is_repeat.then_some(severity),
-            advice: (is_repeat && delivery.sent == Some(severity)).then(|| row.advice()),
+            difference: difference.filter(|_| is_repeat),
         }
     }
 }
@@ -104,7 +106,7 @@ fn messages_per_hour(target: &Target) -> u64 {
 }
 
 /// The severity of the message that the target lacks.
-fn outstanding(row: &Row, delivery: &Delivery, target: &Target) -> Option<Severity> {
+fn outstanding(row: &Row, delivery: &Delivery, target: &Target, is_outdated: bool) -> Option<Severity> {
     let incident = &row.incident;
     let severity = incident.severity();
     let is_unwanted = target.options.is_critical_only && severity < Severity::Critical;
@@ -114,7 +116,7 @@ fn outstanding(row: &Row, delivery: &Delivery, target: &Target) -> Option<Severi
 
     // Without a problem, it is about to end.
     let is_ending = severity == Severity::Warning && incident.problems.is_empty();
-    (!is_ending && (delivery.sent != Some(severity) || delivery.is_outdated(row))).then_some(severity)
+    (!is_ending && (delivery.sent != Some(severity) || is_outdated)).then_some(severity)
 }
 
 impl Outbox {
@@ -136,12 +138,15 @@ impl Outbox {
     pub fn next(&mut self, target: &Target, rows: &[&Row], turn: Turn, now_ms: u64) -> Option<Due> {
         let mut before = std::mem::take(&mut self.waiting);
         let mut ready = Vec::new();
+        let status = Status::of(rows.iter().copied(), target);
         self.is_rate_limited = false;
         for row in rows {
             let incident = &row.incident;
             let Some(delivery) = row.deliveries.get(&target.id) else { continue };
-            let Some(severity) = outstanding(row, delivery, target) else { continue };
-            let news = News::of(row, delivery, severity);
+            let sent = delivery.marks.as_ref().filter(|_| status.lead.as_ref() == Some(&incident.id));
+            let difference = sent.and_then(|marks| status.difference(marks));
+            let Some(severity) = outstanding(row, delivery, target, difference.is_some()) else { continue };
+            let news = News::of(delivery, severity, difference);
             let known = before.remove(&incident.id).filter(|(old, _)| *old == news);
             let since_ms = known.map_or(now_ms, |(_, since_ms)| since_ms);
             self.waiting.insert(incident.id.clone(), (news, since_ms));
@@ -159,7 +164,8 @@ impl Outbox {
             return None;
         }
 
-        let mut due = Due { target: target.id.clone(), severity, row: row.clone(), merged: Vec::new() };
+        let mut due =
+            Due { target: target.id.clone(), severity, row: row.clone(), merged: Vec::new(), status };
         // No alert is open for these, so they need no keys of their own.
         if severity == Severity::Info && is_new {
             due.merged = rest.iter().take(MERGED_MAX).map(|(_, _, row)| (*row).clone()).collect();

@@ -18,6 +18,7 @@ const KEPT_MAX: usize = 1_000;
 /// These limits keep a row small enough to be sent at each change.
 const FAILURES_MAX: usize = 10;
 const LISTED_MAX: usize = 100;
+const BLOCKS_MAX: usize = 20;
 /// The services that an incident names if it has affected none.
 const BYSTANDERS_MAX: usize = 3;
 
@@ -352,6 +353,12 @@ pub(super) fn share_failed_fencing(rows: &mut [Row]) {
 /// Fills in what follows from an incident's problems and from the present health.
 pub(super) fn summarise(incident: &mut Incident, health: &Health) {
     incident.problems.truncate(LISTED_MAX);
+    incident.diagnosis = health.diagnosis.is_some().then(|| {
+        let mut blocks = health.blocks_of(|shown| incident.problems.iter().any(|it| it.is_like(shown)));
+        blocks.truncate(BLOCKS_MAX);
+        blocks
+    });
+
     incident.waits.clear();
     incident.absent_nodes.clear();
     for problem in &incident.problems {

@@ -213,7 +213,8 @@ impl Keeper {
         for entry in events {
             let mut claims = self.claims_of(&entry.event, step.health);
             let is_excused = |it: &Claim| grace::is_excused(step.health, &it.subject);
-            if claims.iter().all(is_excused) {
+            let is_fencing = matches!(entry.event, Event::Fenced { .. });
+            if !is_fencing && claims.iter().all(is_excused) {
                 continue;
             }
             // A node in standby or maintenance is still the cause if a service was lost with it.
@@ -626,9 +627,11 @@ impl Keeper {
                     .chain(&health.accepted)
                     .any(|it| it.is_missing_node() && it.node.as_ref() == Some(node))
             };
-            if let Trigger::NodeLost { nodes, .. } = &row.incident.trigger {
-                row.incident.absent_nodes = nodes.iter().filter(is_absent).cloned().collect();
+            let mut nodes = BTreeSet::from_iter(row.incident.fencing.iter().map(|it| &it.node));
+            if let Trigger::NodeLost { nodes: lost, .. } = &row.incident.trigger {
+                nodes.extend(lost);
             }
+            row.incident.absent_nodes = nodes.into_iter().filter(is_absent).cloned().collect();
         }
     }
 }

@@ -19,9 +19,9 @@ use std::collections::{BTreeSet, VecDeque};
 
 use event_log::health::Report;
 use event_log::history::Interval;
-use event_log::incident::table::{Row, Subject, Table};
-use event_log::incident::{Incident, Severity, Trigger};
-use event_log::notification::{Attempt, Due, Outbox, Target, Turn};
+use event_log::incident::table::{Row, Table};
+use event_log::incident::{Incident, Trigger};
+use event_log::notification::{Attempt, Due, Outbox, Status, Target, Turn};
 use event_log::{Entry, Event};
 use grace::Timer;
 use keeper::{Keeper, Step};
@@ -143,7 +143,7 @@ impl Roles {
 struct Recipient {
     target: Target,
     outbox: Outbox,
-    /// The advice in the message that this node is delivering.
+    /// The marks of the status in the message that this node is delivering.
     sending: Option<BTreeSet<String>>,
 }
 
@@ -404,7 +404,7 @@ impl Incidents {
     pub fn handle_attempt(&mut self, now: Now, attempt: Attempt) {
         self.set_time(now);
         let recipient = self.recipients.iter_mut().find(|it| it.target.id == attempt.target);
-        let advice = recipient.and_then(|it| it.sending.take()).unwrap_or_default();
+        let marks = recipient.and_then(|it| it.sending.take()).unwrap_or_default();
 
         let mut rows = Vec::new();
         for id in std::iter::once(&attempt.incident).chain(&attempt.merged) {
@@ -412,16 +412,34 @@ impl Incidents {
                 let delivery = row.deliveries.entry(attempt.target.clone()).or_default();
                 delivery.record(&attempt);
                 if attempt.failure.is_none() {
-                    delivery.record_advice(&advice);
+                    delivery.record_marks(&marks);
                 }
                 rows.push(row.clone());
             }
         }
 
+        rows.extend(self.update_lead(&attempt, &marks));
+
         // The next node must know of a `Retry-After` before it knows that it is its turn.
         self.outputs.push_back(Output::Announce(Box::new(Entry::new(now.wall_ms, Event::Notified(attempt)))));
         self.send_rows(&rows);
         self.has_changed = true;
+    }
+
+    /// A message about any incident has the whole status, so the leading alert need not repeat it. Returns the changed row.
+    fn update_lead(&mut self, attempt: &Attempt, marks: &BTreeSet<String>) -> Option<Row> {
+        let recipient = self.recipients.iter().find(|it| it.target.id == attempt.target)?;
+        let lead = Status::of(&self.table.rows, &recipient.target).lead?;
+        if attempt.failure.is_some() || lead == attempt.incident {
+            return None;
+        }
+
+        let row = self.table.row_mut(&lead)?;
+        let delivery = row.deliveries.get_mut(&attempt.target)?;
+        delivery.successes = delivery.successes.saturating_add(1);
+        delivery.failures = 0;
+        delivery.record_marks(marks);
+        Some(row.clone())
     }
 
     /// Call at least twice a second.
@@ -675,11 +693,10 @@ impl Incidents {
         let mut rows: Vec<&Row> = self.table.rows.iter().collect();
         let mistaken = cut_off(&self.table, self.now.wall_ms);
         rows.retain(|row| mistaken.iter().all(|it| it.incident.id != row.incident.id));
-        rows.retain(|row| !is_overshadowed(row, &self.table));
 
         for recipient in self.recipients.iter_mut().filter(|it| it.sending.is_none()) {
             if let Some(due) = recipient.outbox.next(&recipient.target, &rows, turn, now_ms) {
-                recipient.sending = Some(due.row.advice());
+                recipient.sending = Some(due.status.marks());
                 self.outputs.push_back(Output::Deliver(Box::new(due)));
             }
         }
@@ -691,13 +708,4 @@ impl Incidents {
         self.has_changed |= ids != self.table.rate_limited;
         self.table.rate_limited = ids;
     }
-}
-
-/// Whether a row has been sent as a warning about a service that is now down in another incident. An update would follow the
-/// critical message with a less urgent step, so it waits for the end of the outage.
-fn is_overshadowed(row: &Row, table: &Table) -> bool {
-    let is_known_warning = row.incident.severity() == Severity::Warning
-        && row.deliveries.values().filter_map(|it| it.sent).max() == Some(Severity::Warning);
-    let is_own = |id: &str| row.has(&Subject::Resource(id.into()));
-    is_known_warning && table.rows.iter().any(|other| other.incident.unavailable().any(is_own))
 }

@@ -221,7 +221,7 @@ impl Outages {
         }
     }
 
-    /// Marks an outage for which the only evidence is a check that fails on all nodes.
+    /// Marks an outage for which the only evidence is a check that fails on all nodes, or on a node that is cut off.
     fn note_kept_address(&mut self, health: &Health, id: &str) {
         let Some(Service { outage: Some(outage), is_confirmed, .. }) = self.services.get_mut(id) else {
             return;
@@ -233,6 +233,7 @@ impl Outages {
 
         let is_kept = health.primitives.get(id).is_some_and(|it| it.place.is_kept);
         outage.is_address_kept = (outage.is_address_kept || is_kept) && !*is_confirmed;
+        outage.is_unobserved |= health.primitives.get(id).is_some_and(|it| it.place.may_run_elsewhere);
     }
 
     fn replay(&mut self, health: &Health, entry: &Entry) {

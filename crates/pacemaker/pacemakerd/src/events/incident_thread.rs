@@ -281,7 +281,7 @@ fn health_of(cib: Document, fencing: &Document, members: &[String], facts: &mut 
     facts.unrepaired_fencing =
         status::protection::unrepaired(&schedule.state, &history).map(|text| mask.apply(&text));
 
-    // Incidents take their causes and remedies from the same findings as every display.
+    // Incidents quote the blocks that every display shows.
     let mut outside =
         snapshot::Outside { now_s: settings.now_s, zone, fencing: history, ..Default::default() };
     outside.published.facts = facts.clone();
@@ -290,11 +290,15 @@ fn health_of(cib: Document, fencing: &Document, members: &[String], facts: &mut 
     }
 
     let mut health = snapshot::Snapshot::of_schedule(&schedule, &outside).health;
+    let mut texts = Vec::new();
     for problem in &mut health.problems {
-        for text in [&mut problem.detail, &mut problem.explanation, &mut problem.remedy].into_iter().flatten()
-        {
-            *text = mask.apply(text);
-        }
+        texts.extend(
+            [&mut problem.detail, &mut problem.explanation, &mut problem.remedy].into_iter().flatten(),
+        );
+    }
+    texts.extend(health.diagnosis.iter_mut().flatten().flat_map(|it| it.block.texts_mut()));
+    for text in texts {
+        *text = mask.apply(text);
     }
     Some(health)
 }

@@ -6,7 +6,7 @@ fn main() {
         file: arguments.next().map(Into::into),
         resource: arguments.next(),
         json: false,
-        facts: Default::default(),
+        health: None,
         mask: |cib| cib,
     };
 

@@ -4,17 +4,16 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use base::Role;
+use event_log::diagnosis::{Form, Line};
 use event_log::history::duration;
 use event_log::incident::Incident;
 use snapshot::health::{Failover, Level, Problem, Reason};
 use snapshot::{CheckState, Node, NodeState, Resource, Severity, Snapshot, State, Topic};
-use status::Remedy;
 
 use super::table::{Cell, Page, Style};
 
-/// The most problems, the most warnings, and the most lines of an agent's errors.
+/// The most problems, and the most warnings.
 const ITEMS_MAX: usize = 3;
-const CAUSES_MAX: usize = 5;
 /// More nodes or addresses than this are counted instead of named.
 const NAMES_MAX: usize = 3;
 
@@ -180,6 +179,7 @@ fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
     let failover = match primitive.map(|it| &it.failover) {
         Some(Failover::To(nodes)) => names(nodes),
         Some(Failover::Nowhere) => (Style::Yellow, "none".into()),
+        Some(Failover::WithRole) => plain("follows role"),
         Some(Failover::Tied) => plain("tied"),
         Some(Failover::Unknown) => (Style::Faint, "unknown".into()),
         Some(Failover::NotApplicable) | None => plain("-"),
@@ -248,46 +248,20 @@ fn describe(page: &mut Page, topic: &Topic<'_>, now_ms: i64) {
     let label = if topic.is_warning() && !topic.is_remark { "Warning: " } else { "" };
     page.paragraph(label, style, &format!("{}.", topic.title));
 
-    for cause in topic.causes.iter().take(CAUSES_MAX) {
-        page.paragraph("Cause:   ", Style::Plain, &cause.to_string());
-    }
-    if topic.causes.len() > CAUSES_MAX {
-        let more = topic.causes.len() - CAUSES_MAX;
-        page.paragraph("Cause:   ", Style::Plain, &format!("{more} more: relevo doctor"));
-    }
-    if let Some((_, failure)) = topic.failure {
-        for line in &failure.stderr[failure.stderr.len().saturating_sub(ITEMS_MAX)..] {
-            page.paragraph("       > ", Style::Faint, line);
-        }
-    }
-    if let Some(change) = topic.incident.and_then(Incident::suspect_change) {
-        page.paragraph("Preceded by: ", Style::Plain, &change.to_string());
-    }
-
-    if let Some(remedy) = &topic.remedy {
-        advise(page, "Next:    ", remedy);
-    }
-    if let Some(remedy) = topic.lead.and_then(|it| it.last_resort.as_ref()) {
-        if topic.remedy.is_none() {
-            page.paragraph("Next:    ", Style::Plain, "wait for the fencing, or bring the node back");
-        }
-        advise(page, "Or:      ", remedy);
+    for line in topic.block().lines() {
+        print_line(page, &line);
     }
     if let Some(incident) = topic.incident {
         page.paragraph("Details: ", Style::Plain, &reference(incident, now_ms));
     }
 }
 
-/// A command has a line to itself, so that it can be copied whole.
-fn advise(page: &mut Page, label: &str, remedy: &Remedy) {
-    match remedy {
-        Remedy::Manual(advice) => page.advice(label, &advice.english),
-        // Unlike the command of pcs, this one probes the node first.
-        Remedy::EndStandby(node) => page.command(label, &format!("relevo drain {node} --undo")),
-        _ => page.command(label, &remedy.command()),
-    }
-    if let Some(note) = remedy.note() {
-        page.advice(&" ".repeat(label.len()), &format!("({note})"));
+fn print_line(page: &mut Page, Line { label, form, text }: &Line) {
+    match form {
+        Form::Prose => page.paragraph(label, Style::Plain, text),
+        Form::AgentError => page.paragraph(label, Style::Faint, text),
+        Form::Command => page.command(label, text),
+        Form::Advice => page.advice(label, text),
     }
 }
 

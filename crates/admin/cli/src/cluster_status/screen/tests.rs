@@ -1,3 +1,5 @@
+use event_log::diagnosis::{Block, Step};
+
 use super::*;
 
 /// Two nodes, with `count` resources on the first, and one that may run nowhere.
@@ -38,18 +40,19 @@ fn a_large_cluster_is_short_and_begins_with_its_outage() {
 fn a_command_is_never_broken_and_its_note_is_on_another_line() {
     let id = "r".repeat(70);
     let mut page = Page { has_colour: false, lines: Vec::new() };
-    advise(&mut page, "Next: ", &Remedy::CleanUpResource(id.clone()));
-    advise(
-        &mut page,
-        "Next: ",
-        &Remedy::Manual(format!("repair it, or lift the ban: pcs resource clear {id}").into()),
-    );
+    let note = Some("after fixing the cause".into());
+    let command = Step { text: format!("pcs resource cleanup {id}"), is_command: true, note };
+    let advice =
+        Step { text: format!("repair it, or lift the ban: pcs resource clear {id}"), ..Step::default() };
+    for line in (Block { steps: vec![command, advice], ..Block::default() }).lines() {
+        print_line(&mut page, &line);
+    }
 
     let expected = [
-        format!("Next: pcs resource cleanup {id}"),
-        "      (after fixing the cause)".into(),
-        "Next: repair it, or lift the ban:".into(),
-        format!("      pcs resource clear {id}"),
+        format!("Next:    pcs resource cleanup {id}"),
+        "         (after fixing the cause)".into(),
+        "Next:    repair it, or lift the ban:".into(),
+        format!("         pcs resource clear {id}"),
     ];
     assert_eq!(page.lines, expected);
 }

@@ -114,7 +114,7 @@ fn an_outage_names_the_failed_fencing_of_a_node_that_was_lost_before() {
     blocked.problems.iter_mut().find(|it| it.is_missing_node()).unwrap().reason = crate::Reason::NodeUnclean;
     dc.incidents.handle_health(dc.now, Some(blocked));
     assert_eq!(dc.wait(10), [Critical]);
-    dc.assert_report_has(&["Present cause: fencing of n2 failed: jammed"]);
+    dc.assert_report_has(&["waiting for the fencing of n2", "the last one: jammed"]);
 
     dc.note(fenced(None));
     assert_eq!(dc.run(&pair(ALONE), 10), [Info]);
@@ -166,18 +166,19 @@ fn the_fencing_of_a_node_that_is_already_joining_again_is_an_incident() {
 }
 
 #[test]
-fn a_fencing_during_standby_does_not_explain_a_later_loss() {
+fn a_fencing_during_standby_is_an_incident_and_explains_no_later_loss() {
     let mut dc = Dc::new(Options::default());
     fence_on_request(&mut dc);
 
     let mut drained = health(&pair(HEALTHY), &dc.log);
     drained.withdrawn_nodes.insert("n2".into());
     dc.incidents.handle_health(dc.now, Some(drained));
-    assert_eq!(dc.run(&pair(HEALTHY), 30), []);
+    assert_eq!(dc.run(&pair(HEALTHY), 30), [Info]);
+    dc.assert_report_has(&["n2 was fenced"]);
 
     dc.note(loss());
     assert_eq!(dc.run(&pair(ALONE), 5), [Warning]);
-    assert_eq!(dc.sent[0].row.incident.first_fault().english, "node n2 was lost");
+    assert_eq!(dc.sent[1].row.incident.first_fault().english, "node n2 was lost");
 }
 
 #[test]
@@ -219,6 +220,9 @@ fn a_node_that_is_cut_off_does_not_claim_an_outage() {
 
     let news = dc.last_news();
     assert!(news.starts_with("a may be down") && news.contains("in this partition"), "{news}");
+
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+    assert!(dc.last_news().starts_with("the downtime is unknown"), "{}", dc.last_news());
 }
 
 #[test]

@@ -5,7 +5,7 @@ mod paging;
 mod repeats;
 mod silences;
 
-use event_log::incident::Severity::{Critical, Info, Warning};
+use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
 
 use super::*;
@@ -173,7 +173,7 @@ fn a_lost_node_is_sent_at_once_and_one_that_was_shut_down_after_ten_minutes() {
     let mut dc = Dc::new(Options::default());
     dc.note(loss());
     assert_eq!(dc.run(&pair(ALONE), 5), [Warning]);
-    assert_eq!(dc.last_news(), "failover is at risk | node n2 was lost | a runs on n1");
+    assert_eq!(dc.last_news(), "node n2 is offline | node n2 was lost | a runs on n1");
     assert_eq!(dc.run(&pair(HEALTHY), 5), [Info]);
 
     dc.note(Entry::new(0, Event::Left { node: "n2".into() }));
@@ -271,7 +271,7 @@ fn the_loss_of_a_node_names_the_service_even_if_that_is_already_down() {
     dc.run(&down(), 10);
     dc.note(loss());
     dc.run(&cib(&primitive("a", ""), &ban("n1"), ["", "offline"]), 10);
-    assert_eq!(dc.last_news(), "failover is at risk | node n2 was lost | a is not in service on any node");
+    assert_eq!(dc.last_news(), "node n2 is offline | node n2 was lost | a is not in service on any node");
 }
 
 #[test]
@@ -312,7 +312,7 @@ fn a_new_keeper_does_not_take_a_restarted_instance_for_the_only_one() {
     dc.note(operation("a", "start", "n2", None));
     dc.note(Entry::new(0, Event::Lost { node: "n2".into(), noticed_after_ms: Some(1_000), resources }));
     dc.run(&cib(&clone, "", ALONE), 10);
-    assert_eq!(dc.last_news(), "failover is at risk | node n2 was lost | a runs on n1");
+    assert_eq!(dc.last_news(), "node n2 is offline | node n2 was lost | a runs on n1");
 }
 
 #[test]

@@ -59,7 +59,7 @@ fn an_address_that_another_host_has_taken_is_in_use_twice() {
     let contested = [PASSES[0], ("a-check-conflict", "1"), ("a-check-warning", "another host answers")];
     let mut dc = Dc::new(Options::default());
     assert_eq!(dc.run(&address([&contested, PASSES]), 15), [Warning]);
-    assert_eq!(impact(&dc), "the address of a is in use twice");
+    assert!(dc.sent[0].row.incident.places["a"].is_contested);
 
     dc.run(&address([PASSES, PASSES]), 10);
     assert_eq!(impact(&dc), "the downtime is unknown");
@@ -146,7 +146,7 @@ fn a_subject_omits_a_cause_of_which_little_would_fit() {
     dc.run(&address([&contested, PASSES]), 15);
     assert_eq!(
         dc.sent[0].row.incident.subject("WARNING shop", 0),
-        "WARNING shop: the address of a is in use twice"
+        "WARNING shop: the check of a failed on n1"
     );
 }
 

@@ -77,29 +77,43 @@ fn the_table_tells_while_the_rate_limit_holds_a_message_back() {
 }
 
 #[test]
-fn an_alert_does_not_repeat_a_part_of_an_earlier_cause() {
-    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
-    for text in ["start failed: full; no score on n10", "start failed: full", "no score on n1"] {
-        incident
-            .problems
-            .push(Problem { explanation: Some(text.into()), ..Problem::new(Level::Down, Reason::NoPrimary) });
-    }
-    let causes = Vec::from_iter(incident.present_causes().into_iter().map(|it| it.english));
-    assert_eq!(causes, ["start failed: full; no score on n10", "no score on n1"]);
+fn every_message_has_the_faults_of_all_open_incidents() {
+    let titles = |dc: &Dc| {
+        Vec::from_iter(dc.sent.last().unwrap().status.blocks.iter().map(|it| it.title.english.clone()))
+    };
+    let alone = |constraints: &str, history| cib(&primitive("a", ""), constraints, [history, "offline"]);
+
+    let mut dc = Dc::new(Options::default());
+    dc.note(loss());
+    assert_eq!(dc.run(&alone("", "a:start:0"), 20), [Warning]);
+    assert_eq!(dc.run(&alone(&ban("n1"), ""), 20), [Critical]);
+    assert_eq!(titles(&dc), ["a is unavailable", "node n2 is offline"]);
+
+    assert_eq!(dc.run(&alone("", "a:start:0"), 20), [Info], "the end of the outage tells what remains");
+    assert_eq!(titles(&dc), ["node n2 is offline"]);
 }
 
 #[test]
-fn a_start_that_fails_for_another_reason_is_sent_again() {
-    let clone = format!("<clone id='c'>{}</clone>", primitive("a", ""));
-    let mut dc = Dc::new(Options::default());
-    for (reason, expected) in [("no space", &[Warning][..]), ("no space", &[]), ("no login", &[Warning])] {
-        dc.note(operation("a", "start", "n2", Some(reason)));
-        let mut health =
-            health(&cib(&clone, "", ["a:start:0", "a:start:1"]).replace("no space", reason), &dc.log);
-        health.problems[0].remedy = Some("repair".into());
-        dc.incidents.handle_health(dc.now, Some(health));
+fn a_further_outage_is_sent_although_other_faults_keep_changing() {
+    let problem = |id: &str, level, node: &str| Problem {
+        resource: Some(id.into()),
+        ..Problem::new(level, Reason::CheckFailed { since_ms: Some(0) }).on(node)
+    };
+    let group = format!("<group id='g'>{}{}</group>", primitive("a", ""), primitive("b", ""));
+    let mut health = health(&cib(&group, "", ["a:start:0 b:start:0", ""]), &[]);
 
-        assert_eq!(dc.wait(20), expected, "{reason}");
-        assert!(dc.sent.last().unwrap().row.incident.brief(0).cause.english.contains(reason));
+    let mut dc = Dc::new(Options::default());
+    health.problems = vec![problem("a", Level::Down, "n1")];
+    dc.incidents.handle_health(dc.now, Some(health.clone()));
+    assert_eq!(dc.wait(20), [Critical]);
+
+    let mut sent = Vec::new();
+    for second in 0..8 {
+        health.problems.truncate(1);
+        health.problems.push(problem("b", Level::Down, "n1"));
+        health.problems.push(problem("a", Level::Degraded, &format!("n{second}")));
+        dc.incidents.handle_health(dc.now, Some(health.clone()));
+        sent.extend(dc.wait(1));
     }
+    assert_eq!(sent, [Critical]);
 }

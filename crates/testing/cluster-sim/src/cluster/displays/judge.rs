@@ -1,9 +1,12 @@
 //! Compares what a person reads with the faults that are present. It reads the texts, as that person does.
 
+use std::collections::BTreeSet;
+
 use base::NodeId;
+use event_log::diagnosis;
 use event_log::incident::Severity;
 use event_log::notification::Due;
-use health::{Level, Reason};
+use health::{Level, Origin, Reason};
 
 use super::faults::{Fault, Kind};
 use crate::cluster::Cluster;
@@ -24,18 +27,28 @@ const ACCUSATIONS: [&str; 10] = [
     "({}: ",
 ];
 
-/// One problem of the status, or one open alert.
-#[derive(Debug)]
+/// One block of the status or of a message.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Block {
     /// What is wrong, and why.
     pub text: String,
-    pub next: Option<String>,
+    pub steps: Vec<String>,
+}
+
+impl Block {
+    fn read(block: &diagnosis::Block) -> Block {
+        let mut lines = vec![block.title.to_string()];
+        lines.extend(block.causes.iter().map(|it| it.text.clone()));
+        Block { text: lines.join(" | "), steps: block.steps.iter().map(diagnosis::Step::line).collect() }
+    }
 }
 
 #[derive(Debug)]
 pub(super) struct Status {
     pub level: Level,
     pub blocks: Vec<Block>,
+    /// Those of them that show a fault, as opposed to a risk.
+    faults: Vec<diagnosis::Block>,
     /// Nothing is left to repair, but the failures are too recent for the health to be ok.
     pub is_only_flapping: bool,
 }
@@ -43,45 +56,42 @@ pub(super) struct Status {
 impl Cluster {
     pub(super) fn status(&self, id: NodeId) -> Result<Status, String> {
         let snapshot = self.snapshot(id).ok_or("no status")?;
-        let mut blocks = Vec::new();
-        for topic in snapshot.digest() {
-            let mut lines = vec![topic.title.to_string()];
-            lines.extend(topic.causes.iter().map(ToString::to_string));
-            blocks.push(Block { text: lines.join(" | "), next: topic.remedy.map(|it| it.to_string()) });
-        }
-
+        let blocks = snapshot.digest().iter().map(|topic| Block::read(&topic.block())).collect();
+        let faults = snapshot.health.blocks_of(|it| it.origin == Origin::Fault || it.is_missing_node());
         let is_only_flapping =
             snapshot.health.problems.iter().all(|it| matches!(it.reason, Reason::Flapping { .. }));
-        Ok(Status { level: snapshot.health.level, blocks, is_only_flapping })
+        Ok(Status { level: snapshot.health.level, blocks, faults, is_only_flapping })
     }
 
-    /// The last message of each alert that is still open, with its severity. The newest is the last.
-    fn open_alerts(&self) -> Vec<(Severity, Block)> {
+    fn messages(&self) -> impl DoubleEndedIterator<Item = &Due> {
+        self.event_logs.iter().flat_map(|logs| &logs.messages)
+    }
+
+    /// The severity of the worst alert that is still open.
+    fn worst_alert(&self) -> Option<Severity> {
         let mut last: Vec<&Due> = Vec::new();
-        for due in self.event_logs.iter().flat_map(|logs| &logs.messages) {
+        for due in self.messages() {
             last.retain(|earlier| due.incidents().all(|it| it.id != earlier.row.incident.id));
             last.push(due);
         }
 
-        let read = |due: &Due| {
-            let incident = &due.row.incident;
-            let brief = incident.brief(incident.updated_ms);
-            let subject = incident.subject("", incident.updated_ms);
-            let text = format!("{subject} | {} | {} | {}", brief.impact, brief.cause, brief.place);
-            (due.severity, Block { text, next: brief.next })
-        };
-        last.into_iter().filter(|due| due.severity > Severity::Info).map(read).collect()
+        last.into_iter().map(|due| due.severity).filter(|it| *it > Severity::Info).max()
     }
 
     pub(super) fn judge_displays(&self) -> Result<(), String> {
-        let alerts = self.open_alerts();
-        for (_, alert) in &alerts {
-            self.judge_blame(alert).map_err(|problem| format!("an alert {problem}: {alert:?}"))?;
+        let last = self.messages().next_back();
+        if let Some(incident) = last.map(|due| &due.row.incident).filter(|it| it.is_open()) {
+            let subject = incident.subject("", incident.updated_ms);
+            let text = format!("{subject} | {}", incident.brief(incident.updated_ms).place);
+            let head = Block { text, steps: Vec::new() };
+            self.judge_blame(&head).map_err(|problem| format!("the last alert {problem}: {head:?}"))?;
         }
 
+        let sent = last.map_or(&[][..], |due| &due.status.blocks);
         for id in self.live_nodes() {
             let status = self.status(id)?;
-            let verdict = self.judge_status(&status).and_then(|()| judge_agreement(&status, &alerts));
+            let verdict =
+                self.judge_status(&status).and_then(|()| judge_agreement(&status, self.worst_alert(), sent));
             verdict.map_err(|problem| format!("the status of {} {problem}: {status:?}", name(id)))?;
         }
         Ok(())
@@ -98,7 +108,7 @@ impl Cluster {
     }
 
     fn judge_blame(&self, block: &Block) -> Result<(), String> {
-        let text = format!("{} | {}", block.text, block.next.as_deref().unwrap_or_default());
+        let text = format!("{} | {}", block.text, block.steps.join(" | "));
         // The cluster cannot learn of a repair on a node that is still down.
         let mut repaired = self.faults.repaired.iter().filter(|it| !self.faults.has(Kind::NodeDown, it.node));
         if let Some(fault) = repaired.find(|it| text.contains(it.reason)) {
@@ -115,20 +125,24 @@ impl Cluster {
     }
 }
 
-/// The worst open alert must have the severity of the health, and the newest must give a next step of the status.
-/// An older one may be about a lesser fault of the same service, whose block has only the most urgent step.
-fn judge_agreement(status: &Status, alerts: &[(Severity, Block)]) -> Result<(), String> {
+/// The worst open alert must have the severity of the health, and the last message must have exactly the faults of the status.
+fn judge_agreement(
+    status: &Status,
+    worst: Option<Severity>,
+    sent: &[diagnosis::Block],
+) -> Result<(), String> {
     let expected = match status.level {
         Level::Stopped | Level::Ok => None,
         Level::Degraded => Some(Severity::Warning),
         Level::Unknown | Level::Down => Some(Severity::Critical),
     };
-    if alerts.iter().map(|(severity, _)| *severity).max() != expected {
-        return Err(format!("has another severity than the alerts {alerts:?}"));
+    if worst != expected {
+        return Err(format!("has another severity than the alerts ({worst:?})"));
     }
 
-    match alerts.last().filter(|(_, alert)| status.blocks.iter().all(|block| block.next != alert.next)) {
-        Some((_, alert)) => Err(format!("has another next step than the alert {alert:?}")),
-        None => Ok(()),
+    let read = |blocks: &[diagnosis::Block]| BTreeSet::from_iter(blocks.iter().map(Block::read));
+    if read(&status.faults) != read(sent) {
+        return Err(format!("differs from the last message {:?}", read(sent)));
     }
+    Ok(())
 }

@@ -136,7 +136,9 @@ impl Cluster {
             }
 
             for block in &status.blocks {
-                self.follow(block);
+                for step in &block.steps {
+                    self.follow(block, step);
+                }
             }
             self.watch(if status.is_only_flapping { STABLE } else { SETTLING })?;
             self.judge_displays()?;
@@ -147,8 +149,7 @@ impl Cluster {
     }
 
     /// The administrator can repair only what a block has named, and only if its next step leads there.
-    fn follow(&mut self, block: &judge::Block) {
-        let Some(step) = &block.next else { return };
+    fn follow(&mut self, block: &judge::Block, step: &str) {
         self.tell(format!("NEXT {step}"));
 
         let cleaned = step.split_once("pcs resource cleanup ").and_then(|(_, rest)| rest.split(' ').next());

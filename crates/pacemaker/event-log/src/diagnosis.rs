@@ -1,0 +1,212 @@
+//! The blocks of the status, in the form in which incidents store them and every text display prints them.
+//!
+//! The crate `snapshot` makes the diagnosis and has its words. Nothing here or later regroups, compares or rewords them.
+
+use std::collections::BTreeSet;
+
+use base::Text;
+use serde::{Deserialize, Serialize};
+
+use crate::health::{Level, Origin, Problem, Reason};
+use crate::incident::Trigger;
+use crate::one_line;
+
+/// The most causes and errors of an agent that a block shows, and the most causes in its one-line form.
+pub const CAUSES_MAX: usize = 5;
+const ERRORS_MAX: usize = 3;
+const INLINE_MAX: usize = 3;
+
+/// What is wrong with one service, group, chain of dependents or node, why, and what to do.
+///
+/// It is stored on disk and sent between nodes, so a new field needs a default.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Block {
+    #[serde(with = "StoredText")]
+    pub title: Text,
+    /// A service is down, may be down, or cannot be recovered.
+    pub is_urgent: bool,
+    /// The title says no more than which services do not work.
+    pub is_outage: bool,
+    /// The cluster is working on all of its problems.
+    pub is_changing: bool,
+    pub causes: Vec<Cause>,
+    pub omitted_causes: usize,
+    /// The resource and the node of its latest failed operation, and the last errors of that agent.
+    pub failure: Option<(String, String)>,
+    pub errors: Vec<String>,
+    /// The configuration change that the cluster was carrying out.
+    pub change: Option<Trigger>,
+    pub steps: Vec<Step>,
+    /// A step that can harm data. It never appears without another step.
+    pub last_resort: Option<Step>,
+    /// One [`mark`] for each lasting observation and step. An alert is out of date when these have changed.
+    pub marks: BTreeSet<String>,
+    /// Those of them that stand for an outage.
+    pub outage_marks: BTreeSet<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Text")]
+struct StoredText {
+    english: String,
+    spanish: String,
+}
+
+/// One observation in words.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Cause {
+    pub text: String,
+    pub node: Option<String>,
+    /// The part of the text that an agent, a check or a fence device has reported.
+    pub words: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Step {
+    pub text: String,
+    /// The whole text can be pasted into a shell.
+    pub is_command: bool,
+    pub note: Option<String>,
+}
+
+/// A line of a block below its title. A display chooses only its colour and where it breaks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Line {
+    pub label: &'static str,
+    pub form: Form,
+    pub text: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Form {
+    Prose,
+    AgentError,
+    Command,
+    /// Prose that may contain commands.
+    Advice,
+}
+
+/// A short id for the typed parts that identify an observation or a step.
+#[must_use]
+pub fn mark(parts: &impl Serialize) -> String {
+    crate::short_id(&serde_json::json!(parts).to_string())
+}
+
+impl Step {
+    #[must_use]
+    pub fn line(&self) -> String {
+        match &self.note {
+            Some(note) => format!("{}   ({note})", self.text),
+            None => self.text.clone(),
+        }
+    }
+
+    #[must_use]
+    pub fn lines(&self, label: &'static str) -> Vec<Line> {
+        let form = if self.is_command { Form::Command } else { Form::Advice };
+        let mut lines = vec![Line { label, form, text: self.text.clone() }];
+        if let Some(note) = &self.note {
+            lines.push(Line { label: "         ", form: Form::Advice, text: format!("({note})") });
+        }
+        lines
+    }
+}
+
+impl Block {
+    /// For a problem that comes without a diagnosis, as in a row that the previous release has stored.
+    #[must_use]
+    pub fn of_problem(problem: &Problem) -> Block {
+        let words = problem.detail.as_deref().map(one_line);
+        let text = problem.explanation.clone().or(words.clone());
+        let step = problem.remedy.clone().map(|text| Step { text, ..Step::default() });
+
+        let mut block = Block {
+            title: problem.summary(),
+            is_outage: matches!(problem.reason, Reason::NotRunning | Reason::NoPrimary | Reason::Unconfirmed),
+            causes: Vec::from_iter(text.map(|text| Cause { text, node: problem.node.clone(), words })),
+            steps: Vec::from_iter(step),
+            ..Block::default()
+        };
+        block.add_problems(&[problem]);
+        block
+    }
+
+    /// Takes all of its problems, after its steps are known.
+    pub fn add_problems(&mut self, problems: &[&Problem]) {
+        // This keeps a row small enough to be sent at each change.
+        const MARKED_MAX: usize = 100;
+
+        self.is_urgent |=
+            problems.iter().any(|it| it.level > Level::Degraded && it.reason != Reason::Unmonitored);
+        self.is_changing = !problems.is_empty() && problems.iter().all(|it| it.origin == Origin::Transition);
+        if self.is_changing {
+            self.marks.clear();
+            return;
+        }
+
+        // What only follows from an absence or a standby is no news of its own.
+        let faults = problems.iter().filter(|it| it.origin == Origin::Fault || it.is_missing_node());
+        for problem in faults.take(MARKED_MAX) {
+            let kind = &serde_json::json!(problem.reason)["kind"];
+            self.marks.insert(mark(&(kind, &problem.resource, &problem.node)));
+            if problem.level > Level::Degraded {
+                self.outage_marks.insert(mark(&(Level::Down, &problem.resource)));
+            }
+        }
+        self.marks.extend(self.outage_marks.iter().cloned());
+        self.marks.extend(self.steps.iter().map(mark));
+    }
+
+    /// The lines below the title.
+    #[must_use]
+    pub fn lines(&self) -> Vec<Line> {
+        let prose = |label, text| Line { label, form: Form::Prose, text };
+        let mut lines = Vec::from_iter(self.causes.iter().map(|it| prose("Cause:   ", it.text.clone())));
+        if self.omitted_causes > 0 {
+            lines.push(prose("Cause:   ", format!("{} more: relevo doctor", self.omitted_causes)));
+        }
+        lines.extend(error_lines(&self.errors));
+        lines.extend(self.change.iter().map(|it| prose("Preceded by: ", it.to_string())));
+
+        lines.extend(self.steps.iter().flat_map(|it| it.lines("Next:    ")));
+        lines.extend(self.last_resort.iter().flat_map(|it| it.lines("Or:      ")));
+        lines
+    }
+
+    /// The title and the first causes in one line.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let causes = Vec::from_iter(self.causes.iter().take(INLINE_MAX).map(|it| it.text.as_str()));
+        if causes.is_empty() {
+            self.title.english.clone()
+        } else {
+            format!("{} ({})", self.title, causes.join("; "))
+        }
+    }
+
+    /// Whether the title names a fault, and not only the services that are down or moving.
+    pub(crate) fn has_fault_as_title(&self) -> bool {
+        !self.is_outage && !self.is_changing
+    }
+
+    /// All texts that may quote an agent, and may therefore contain secrets.
+    pub fn texts_mut(&mut self) -> Vec<&mut String> {
+        let mut texts = vec![&mut self.title.english, &mut self.title.spanish];
+        for cause in &mut self.causes {
+            texts.push(&mut cause.text);
+            texts.extend(&mut cause.words);
+        }
+        texts.extend(&mut self.errors);
+        texts.extend(self.steps.iter_mut().map(|it| &mut it.text));
+        texts
+    }
+}
+
+/// The last of an agent's errors.
+pub fn error_lines(errors: &[String]) -> impl Iterator<Item = Line> {
+    let last = errors.iter().skip(errors.len().saturating_sub(ERRORS_MAX));
+    last.map(|text| Line { label: "       > ", form: Form::AgentError, text: text.clone() })
+}
