@@ -119,6 +119,13 @@ impl Script {
         lines.pop()
     }
 
+    /// The program and its last line, if it has written one and has exited by itself.
+    pub fn last_words(&mut self) -> Option<String> {
+        let Ok(Some(ChildExit::Code(_))) = self.child.try_wait() else { return None };
+        let line = self.messages(true).pop()?;
+        Some(format!("{}: {}", self.command.program(), line.trim()))
+    }
+
     /// The lines are masked now, because no reader of the log can recognise a secret that has been replaced since.
     fn messages(&self, has_failed: bool) -> Vec<String> {
         let mut mask = Mask::default();
@@ -163,6 +170,20 @@ fn discard_from(pipe: BorrowedFd<'_>) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_last_line_explains_an_exit_but_not_a_signal() {
+        let last_words = |text: &str| {
+            let command = CommandLine::of_words(["sh", "-c", text]).unwrap();
+            let mut script = Script::start(&command, None, Duration::from_secs(60)).unwrap();
+            assert!(script.finish().is_err());
+            script.last_words()
+        };
+
+        assert_eq!(last_words("echo checking; echo /srv is full; exit 2").unwrap(), "sh: /srv is full");
+        assert_eq!(last_words("exit 2"), None);
+        assert_eq!(last_words("echo checking; kill -9 $$"), None);
+    }
 
     #[test]
     fn messages_lose_their_secrets() {

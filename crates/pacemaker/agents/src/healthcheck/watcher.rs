@@ -19,16 +19,21 @@ use crate::systemd::{State, UnitWatch};
 
 /// How late a heartbeat may be, beyond the interval and the timeout of the check.
 const HEARTBEAT_MARGIN: Duration = Duration::from_secs(8);
+/// How long the words of a failing program are kept. Each change of a node attribute makes the scheduler run, and a line with
+/// the time or a measurement differs at every attempt.
+const WORDS_KEPT: Duration = Duration::from_secs(10);
 
 struct Watcher {
     tracker: Tracker,
     unit: Option<Arc<UnitWatch>>,
     inactive_since: Option<Instant>,
     publisher: Publisher,
+    /// The last line of the failing program, and when it was taken.
+    words: Option<(String, Instant)>,
 }
 
 impl Watcher {
-    fn attempt(&self, state: State) -> Result<(), String> {
+    fn attempt(&mut self, state: State) -> Result<(), String> {
         let config = &self.tracker.config;
         if let Some(network) = &config.network {
             let interfaces =
@@ -39,24 +44,28 @@ impl Watcher {
             return Err(format!("{} is not active", unit.name()));
         }
 
-        let Some(check) = &config.check else { return Ok(()) };
-        self.run_check(check).map_err(|error| match error.raw_os_error() {
+        self.run_check().map_err(|error| match error.raw_os_error() {
             Some(number) => error.to_string().replace(&format!(" (os error {number})"), ""),
             None => error.to_string(),
         })
     }
 
     /// Of consecutive failures of a program, only the first is logged.
-    fn run_check(&self, check: &Check) -> io::Result<()> {
+    fn run_check(&mut self) -> io::Result<()> {
         let config = &self.tracker.config;
+        let Some(check) = &config.check else { return Ok(()) };
         let Check::Program(command) = check else { return check.run(None, config.timeout) };
 
         let mut script = Script::start(command, config.user.as_deref(), config.timeout)?;
-        let result = script.finish();
-        if result.is_err() && self.tracker.has_passed != Some(false) {
+        let earlier = self.words.take().filter(|(_, taken_at)| taken_at.elapsed() < WORDS_KEPT);
+        let Err(error) = script.finish() else { return Ok(()) };
+        if self.tracker.has_passed != Some(false) {
             script.log_messages(&config.id, true);
         }
-        result
+
+        let Some(words) = script.last_words() else { return Err(error) };
+        let (words, _) = self.words.insert(earlier.unwrap_or((words, Instant::now())));
+        Err(io::Error::other(words.clone()))
     }
 
     fn check(&mut self) {
@@ -112,6 +121,7 @@ pub(super) fn run(config: Config) -> io::Result<()> {
         inactive_since: None,
         tracker: Tracker::new(config),
         publisher: Publisher::new(),
+        words: None,
     };
     watcher.check();
     watcher.publish();
