@@ -229,6 +229,22 @@ fn pacemaker_crashes(o: &OnCall) {
 }
 
 #[test]
+fn a_drain_that_gets_its_node_fenced_says_so() {
+    let Some(o) = OnCall::new("incident-drain", 3) else { return };
+    o.configure(
+        "pcs stonith create pdu fence_lab pcmk_host_list=nodo1.example.com,nodo2.example.com,nodo3.example.com; \
+         pcs property set stonith-enabled=true",
+    );
+    o.add_service("fs", "nodo3", "");
+    o.c.ok("nodo3", "echo 'echo target is busy >&2' >/run/fs.stop");
+
+    let (status, text) = o.c.run("nodo1", "relevo drain nodo3.example.com");
+    assert_ne!(status, 0, "{text}");
+    assert_says(&text, &["nodo3 was fenced during its drain", "!is drained"]);
+    o.until_says("nodo1", "relevo incidents last", &["target is busy", "nodo3 was fenced by"]);
+}
+
+#[test]
 fn both_sides_of_a_partition_report_what_they_see_and_then_share_it() {
     if !test_support::has_tools(&["nft"]) {
         return;

@@ -7,10 +7,12 @@ use admin::procedure::{self, Goal, Unmet, wait};
 use admin::resource::forecast;
 use admin::store::MemoryStore;
 use admin::{Env, Error, Paths, Report, Wait, reports};
+use base::FenceAction;
 use cib_model::resource::Resource;
 use cib_model::vip::VirtualIp;
 use simulate::what_if::{self, Change, Outlook, Scenario};
 use snapshot::health::{Origin, Reason};
+use status::fencing::{FenceEvent, FenceState};
 use xml::Document;
 
 use super::inquiry::{self, Topic};
@@ -40,6 +42,10 @@ reports! {
         Undoing { node: String } = Other("The drain has taken a service down, so {node} returns to service"),
         Undone { node: String, reason: String } = Other(
             "the drain of {node} was undone: {reason}. Repair the cause, and clear the failure with 'pcs resource cleanup'"
+        ),
+        Fenced { node: String } = Other(
+            "{node} was fenced during its drain, so what still ran there was not stopped cleanly. 'relevo incidents last' has \
+             the cause"
         ),
         DrainingAgain { node: String } = Other("The return of {node} has taken a service down, so it is drained again"),
         InMaintenance { node: String } = Other("{node} is still in maintenance mode; 'pcs node unmaintenance {node}' ends it"),
@@ -134,6 +140,23 @@ pub(super) struct Withdrawal<'a> {
 
 impl Withdrawal<'_> {
     pub fn run(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        let earlier = last_fencing(env, self.node)?;
+        let outcome = self.withdraw(env);
+
+        // The node may have rejoined already, so only the fencer's history tells.
+        match (outcome, last_fencing(env, self.node)) {
+            (Ok(()), Ok(last)) if last > earlier => {
+                Err(Error::failed(DrainReport::Fenced { node: self.node.into() }))
+            }
+            (Err(error), Ok(last)) if last > earlier => {
+                env.warn(DrainReport::Fenced { node: self.node.into() });
+                Err(error)
+            }
+            (outcome, last) => outcome.and(last.map(drop)),
+        }
+    }
+
+    fn withdraw(&self, env: &mut Env<'_>) -> Result<(), Error> {
         let node = self.node;
         let mut watch = Watch::begin(env, self.excused)?;
         let longest_ms = cib_model::vip::all(&env.load()?).iter().filter_map(VirtualIp::handover_ms).max();
@@ -182,6 +205,19 @@ impl Withdrawal<'_> {
         });
         Ok(())
     }
+}
+
+/// When a node was last reset or powered off, unless fencing is disabled.
+fn last_fencing(env: &mut Env<'_>, node: &str) -> Result<Option<(i64, u32)>, Error> {
+    if !admin::property::in_effect(&env.load()?).is_on("fencing-enabled") {
+        return Ok(None);
+    }
+
+    let history = admin::fencing::history(env, Some(node))?;
+    let is_reset = |it: &&FenceEvent| {
+        it.state == FenceState::Done && FenceAction::parse(&it.action) != Some(FenceAction::On)
+    };
+    Ok(history.events().iter().filter(is_reset).map(|it| it.completed).max())
 }
 
 /// Waits for the services after a change has been undone, and returns the health.
