@@ -219,10 +219,17 @@ impl History {
             resources.retain(|id, _| current.contains_key(id));
         }
 
+        let mut measured: BTreeMap<&str, Vec<(&Outage, Bound)>> = BTreeMap::new();
         for incident in incidents {
-            for outage in incident.outages.iter().filter(|it| incident.bound(&it.resource) == Bound::AtMost) {
-                resources.entry(outage.resource.clone()).and_modify(|it| it.doubtful.push(outage.time));
+            for outage in &incident.outages {
+                measured
+                    .entry(&outage.resource)
+                    .or_default()
+                    .push((outage, incident.bound(&outage.resource)));
             }
+        }
+        for (id, history) in &mut resources {
+            history.adopt(measured.get(id.as_str()).map_or(&[], Vec::as_slice));
         }
         History { resources, gaps, failovers }
     }
@@ -252,6 +259,48 @@ impl Summary<'_> {
 }
 
 impl ResourceHistory {
+    /// Gives each downtime that belongs to an incident the times that the incident has measured, so that both state one figure.
+    /// The log alone dates only the others, such as planned moves.
+    fn adopt(&mut self, measured: &[(&Outage, Bound)]) {
+        for index in 0..self.statuses.len() {
+            let (Status::Down, logged) = self.statuses[index] else { continue };
+            let mut own = measured
+                .iter()
+                .filter(|(it, _)| it.time.from_ms <= logged.to_ms && logged.from_ms <= it.time.to_ms);
+            let Some((outage, bound)) = own.next() else { continue };
+
+            if *bound == Bound::AtMost {
+                self.doubtful.push(logged);
+            }
+            // One measurement that is known to be incomplete, or several, say less than the log.
+            if own.next().is_some() || (*bound == Bound::AtLeast && !outage.is_unobserved) {
+                continue;
+            }
+
+            if outage.is_unobserved {
+                self.statuses[index].1.to_ms = logged.from_ms;
+            } else {
+                self.resize(index, outage.time);
+            }
+        }
+        self.statuses.retain(|(_, time)| time.from_ms < time.to_ms);
+    }
+
+    /// Moves the ends of a status, together with those of the statuses that adjoin it. It never extends into a gap.
+    fn resize(&mut self, index: usize, wanted: Interval) {
+        let (earlier, rest) = self.statuses.split_at_mut(index);
+        let Some(((_, own), later)) = rest.split_first_mut() else { return };
+
+        if let Some((_, before)) = earlier.last_mut().filter(|(_, it)| it.to_ms == own.from_ms) {
+            own.from_ms = wanted.from_ms.max(before.from_ms);
+            before.to_ms = own.from_ms;
+        }
+        if let Some((_, after)) = later.first_mut().filter(|(_, it)| it.from_ms == own.to_ms) {
+            own.to_ms = wanted.to_ms.min(after.to_ms);
+            after.from_ms = own.to_ms;
+        }
+    }
+
     fn availability(&self, id: &str, period: Interval) -> Availability {
         let failures =
             self.failures_ms.iter().filter(|at_ms| (period.from_ms..=period.to_ms).contains(at_ms)).count();

@@ -276,3 +276,25 @@ fn the_time_since_the_last_passed_monitor_is_not_uptime() {
     assert_eq!([figures.up_ms, figures.down_ms, figures.unknown_ms], [30_000, 2_000, 25_000]);
     assert_eq!(figures.downtime().english, "up to 27 s");
 }
+
+#[test]
+fn the_availability_has_the_downtime_that_the_incident_has_measured() {
+    let entries = log("0 started n1; 1000 start vip n1 0; 10000 monitor! vip n1 0; 14000 start vip n1 0");
+    let current = [("vip".to_string(), on(&[("n1", false)]))].into();
+    let downtime_ms = |is_unobserved| {
+        let mut incident = Incident::new("i".into(), 10_000, crate::incident::Trigger::Unknown);
+        incident.outages.push(Outage {
+            resource: "vip".into(),
+            from_node: "n1".into(),
+            to_node: Some("n1".into()),
+            time: Interval { from_ms: 8_000, to_ms: 14_500 },
+            is_promotion: false,
+            is_unobserved,
+            undetected_ms: 0,
+            is_address_kept: false,
+        });
+        let history = History::new(&entries, &[incident], Some(&current));
+        history.summary(Interval { from_ms: 0, to_ms: 20_000 }).resources[0].down_ms
+    };
+    assert_eq!([downtime_ms(false), downtime_ms(true)], [6_500, 0]);
+}
