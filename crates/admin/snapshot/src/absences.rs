@@ -26,8 +26,8 @@ pub enum Absence {
 /// What is not known of a lost node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Doubt {
-    /// This partition has no quorum, so the other nodes may well be the working cluster.
-    NoQuorum,
+    /// This partition has no quorum or no network, or sees its addresses served. The other nodes may well be the working cluster.
+    NoContact,
     /// Fencing is disabled. If the node is only cut off, it runs a second copy of a service.
     SecondCopy,
     /// Fencing is disabled, so its services may still run.
@@ -41,8 +41,9 @@ fn doubt(snapshot: &Snapshot, name: &str) -> Doubt {
     let has_services = snapshot.health.primitives.values().any(|it| it.is_service);
     let is_split = |it: &Problem| it.is_possible_split() && it.node.as_deref() == Some(name);
 
-    if snapshot.lacks_quorum() {
-        Doubt::NoQuorum
+    let is_cut_off = snapshot.health.primitives.values().any(|it| it.place.may_run_elsewhere);
+    if snapshot.lacks_quorum() || is_cut_off {
+        Doubt::NoContact
     } else if snapshot.health.problems.iter().any(is_split) {
         Doubt::SecondCopy
     } else if !snapshot.is_fencing_off {

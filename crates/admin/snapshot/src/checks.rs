@@ -2,8 +2,7 @@
 
 use base::{Text, text};
 use cib_model::resource::Resource;
-use cib_model::vip::{Impairment, Level, Part, VirtualIp, impairment_attribute};
-use scheduler::observed::NodeState;
+use cib_model::vip::{Level, LinkCause, Part, VirtualIp};
 
 /// Later variants are worse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,6 +22,8 @@ pub struct Check {
     pub target: Text,
     /// It tests the interfaces of the node, not a service.
     pub is_network: bool,
+    /// Its result names its target.
+    pub is_failing_program: bool,
     /// The id of the hook whose failure a link check reports.
     pub failed_hook: Option<String>,
     pub state: CheckState,
@@ -32,7 +33,7 @@ pub struct Check {
 }
 
 /// Each check once, the worst first.
-pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str, observed: &NodeState) -> Vec<Check> {
+pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str) -> Vec<Check> {
     let mut checks = Vec::new();
     for vip in vips {
         for (check, found) in vip.checks.iter().zip(vip.results(node)) {
@@ -47,17 +48,15 @@ pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str, observed: &NodeState) 
             };
 
             let failing_since_ms = found.failing_since_ms.filter(|_| state == CheckState::Failing);
-            let rank =
-                observed.attribute(&impairment_attribute(found.check)).and_then(|rank| rank.parse().ok());
-            // The first failures are only a warning, which has no rank.
-            let has_failed_gain = rank == Some(Impairment::GainFails as u8)
-                || (state == CheckState::Uncertain && event_log::health::has_failed_gain(&found));
-            let failed_hook = vip.parts(Part::Hook).next().filter(|_| has_failed_gain);
+            let failed_hook = vip.parts(Part::Hook).next().filter(|_| found.cause == Some(LinkCause::Gain));
             let target =
                 if failed_hook.is_some() { Some("--on-gain".into()) } else { target(check.resource) };
             checks.push(Check {
                 id: found.check.into(),
-                is_network: target.is_none(),
+                is_network: check.tests_link() && found.cause.is_none(),
+                is_failing_program: found.level == Some(Level::Failed)
+                    && found.reason.is_some()
+                    && runs_program(check.resource),
                 failed_hook: failed_hook.map(|it| it.id().into()),
                 target: target.unwrap_or_else(|| text!("network", "red")),
                 state,
@@ -70,6 +69,11 @@ pub(crate) fn on_node(vips: &[VirtualIp<'_>], node: &str, observed: &NodeState) 
     checks.sort_by(|one, other| other.state.cmp(&one.state).then(one.id.cmp(&other.id)));
     checks.dedup_by(|one, other| one.id == other.id);
     checks
+}
+
+fn runs_program(check: Resource<'_>) -> bool {
+    let is_url = |text: &str| text.split(' ').next().is_some_and(|word| word.contains("://"));
+    check.parameter("command").is_some() || check.parameter("check").is_some_and(|text| !is_url(text))
 }
 
 fn target(check: Resource<'_>) -> Option<Text> {

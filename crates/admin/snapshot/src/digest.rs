@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use base::{Text, text};
 use event_log::diagnosis::{Block, CAUSES_MAX};
-use event_log::incident::{Incident, failing_everywhere, name_services};
+use event_log::incident::{Incident, Place, Verdict, describe_outage, name_services};
 use health::{Diagnosed, Level, Origin, Problem, Reason};
 use status::Remedy;
 
@@ -155,6 +155,9 @@ impl Snapshot {
             ties.extend(family.map(Tie::Family));
         }
         ties.extend(finding.awaited_node().map(Tie::AbsentNode));
+        if finding.code == Code::Fencing {
+            ties.insert(Tie::AbsentNode(&finding.subject));
+        }
         if self.lacks_quorum() && matches!(finding.code, Code::NoQuorum | Code::Fencing) {
             ties.insert(Tie::Quorum);
         }
@@ -219,22 +222,13 @@ impl Snapshot {
         first.problems.first().filter(is_outage)?;
 
         let problems = || findings.iter().flat_map(|it| &it.problems);
-        let ids: BTreeSet<&str> =
-            problems().filter(is_outage).filter_map(|it| it.resource.as_deref()).collect();
-        let names = self.name_services(ids.iter().copied());
-
-        let is_out_of_sight =
-            |id: &&str| self.health.primitives.get(*id).is_some_and(|it| it.place.may_run_elsewhere);
-        if ids.iter().all(is_out_of_sight) {
-            return Some(text!("{names} may be down", "{names:#} quizá sin servicio"));
-        }
-
-        if ids.iter().all(|id| self.health.primitives.get(*id).is_some_and(|it| it.place.is_kept)) {
-            return Some(failing_everywhere(&names));
-        }
-
-        let verb = if ids.len() == 1 { "is" } else { "are" };
-        Some(text!("{names} {verb} down", "{names:#} sin servicio"))
+        let place_of = |id: &str| self.health.primitives.get(id).map(|it| &it.place);
+        // An address that is in place serves nobody while the service behind it is down.
+        let verdict = |id| {
+            place_of(id).map(Place::verdict).filter(|it| *it != Verdict::Serving).unwrap_or(Verdict::Down)
+        };
+        let ids = problems().filter(is_outage).filter_map(|it| it.resource.as_deref());
+        describe_outage(&ids.map(|id| (id, verdict(id))).collect(), place_of)
     }
 
     /// Unless the block has an outage as its title, it has the summary of the first finding.
@@ -323,7 +317,7 @@ impl Snapshot {
         )
     }
 
-    fn name_services<'a>(&'a self, ids: impl Iterator<Item = &'a str>) -> Text {
+    pub(crate) fn name_services<'a>(&'a self, ids: impl Iterator<Item = &'a str>) -> Text {
         name_services(ids, |id| self.health.primitives.get(id).map(|it| &it.place))
     }
 }

@@ -11,6 +11,13 @@ use status::Remedy;
 use crate::{Code, Failure, Finding, Observation, Resource, Snapshot, absences};
 
 pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
+    let is_service = |id: &&str| snapshot.health.primitives.get(*id).is_some_and(|it| it.is_service);
+    let unseen = finding.problems.iter().filter(|it| it.reason == Reason::Unconfirmed);
+    let mut unseen = unseen.filter_map(|it| it.resource.as_deref()).filter(is_service).peekable();
+    if finding.code == Code::NoQuorum && unseen.peek().is_some() {
+        finding.evidence.push(Observation::NotKnown(snapshot.name_services(unseen)));
+    }
+
     for node in finding.problems.iter().filter(|it| it.is_missing_node()).flat_map(|it| &it.node) {
         finding.evidence.extend(absences::observations(snapshot, node));
     }

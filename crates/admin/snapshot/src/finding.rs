@@ -4,8 +4,8 @@ use std::fmt;
 
 use base::Text;
 use event_log::incident::Incident;
-use health::Problem;
 use health::keys::{Code, Key};
+use health::{Level, Origin, Problem};
 use serde::{Serialize, Serializer};
 use simulate::why::ReasonKind;
 use status::Remedy;
@@ -45,7 +45,7 @@ pub struct Finding {
     pub resources: Vec<String>,
     /// Those of them that are stopped only because they depend on the others.
     pub dependents: Vec<String>,
-    /// The problems of the health that it explains.
+    /// The problems of the health that have it as their root.
     pub problems: Vec<Problem>,
     /// Another finding has the same cause and remedy.
     pub is_repeat: bool,
@@ -85,6 +85,19 @@ impl Finding {
         remedy: impl Into<Option<Remedy>>,
     ) -> Finding {
         Finding { severity: Severity::Serious, ..Finding::notice(code, subject, summary, remedy) }
+    }
+
+    /// Takes a problem with this root, which makes it at least as severe.
+    pub(crate) fn add(&mut self, problem: &Problem) {
+        let severity = match (problem.level, problem.origin) {
+            (Level::Down, _) | (Level::Unknown, Origin::Fault) => Severity::Down,
+            (Level::Unknown, _) => Severity::Unknown,
+            _ => Severity::Degraded,
+        };
+        self.severity = self.severity.max(severity);
+        self.is_repeat = false;
+        self.problems.push(problem.clone());
+        self.resources.extend(problem.resource.clone().filter(|id| !self.resources.contains(id)));
     }
 
     /// The key that silences it; `None` if it cannot be silenced.

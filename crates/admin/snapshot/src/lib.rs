@@ -4,14 +4,15 @@
 //! stopped. Whatever needs the administrator is in one list of [`Finding`]s.
 
 mod absences;
-mod causes;
 mod checks;
 mod constraints;
+mod diagnosis;
 mod digest;
 mod events;
 mod evidence;
 mod finding;
 pub mod hazards;
+mod hints;
 pub mod history;
 pub mod incidents;
 pub mod live;
@@ -24,6 +25,7 @@ pub mod ring_settings;
 mod risks;
 pub mod rolling;
 pub mod secrets;
+mod stopped;
 pub mod units;
 mod virtual_ips;
 mod warnings;
@@ -39,6 +41,7 @@ use cib_model::nvset::{self, NvSet, SetKind};
 use cib_model::secrets::Secrets;
 use cib_model::vip;
 pub use constraints::{Constraint, Kind, Member};
+use diagnosis::Diagnosis;
 pub use digest::Topic;
 use event_log::incident::Incident;
 use event_log::notification::{Attempt, Target};
@@ -137,9 +140,6 @@ pub struct Votes {
     pub quorum: u32,
     pub expected: u32,
     pub highest_expected: u32,
-    /// Whether Corosync may lower the quorum as nodes leave one by one.
-    #[serde(skip)]
-    pub can_shrink: bool,
     #[serde(skip)]
     pub is_quorate: bool,
     /// Whether there are enough votes, but `wait_for_all` withholds quorum.
@@ -299,7 +299,6 @@ impl Snapshot {
         self.health = Health::with_trials(schedule, &facts, &trials);
         self.has_only_virtual_ips = has_only_virtual_ips(&cluster.config.cib, &self.health);
         absences::record(self, &facts, outside.zone);
-        causes::doubt_outages(self);
         resources::give_facts(&mut self.resources, &facts);
         resources::give_reasons(&mut self.resources, schedule);
         resources::give_health(&mut self.resources, &self.health);
@@ -396,12 +395,15 @@ impl Snapshot {
             found.extend(warnings::configuration_errors(&schedule.state, &schedule.constraints));
         }
 
-        let stopped = causes::stopped(self, schedule, &mut found);
-        found.extend(stopped);
+        let stopped = stopped::all(self, schedule);
+        for warning in found.iter_mut().filter(|it| it.severity < Severity::Serious && it.remedy.is_some()) {
+            warning.is_repeat |= stopped.remedies.iter().any(|it| Some(it) == warning.remedy.as_ref());
+        }
+        found.extend(stopped.findings);
         found.extend(ring.and_then(hazards::unprotected_traffic));
-        causes::drop_consequences(&mut found);
+        missing_agents::drop_consequences(&mut found);
         for finding in &mut found {
-            causes::name_check(finding, self);
+            stopped::name_check(finding, self);
         }
 
         let keys = Silenced::of(cib);
@@ -409,8 +411,11 @@ impl Snapshot {
             it.key().is_some_and(|key| keys.covers(&key)) || absences::is_silenced_with_node(self, it)
         };
         let mut silenced = found.extract_if(.., is_silenced).collect();
-        self.health.accepted = causes::explain(self, &self.health.accepted, trials, &mut silenced);
-        self.health.problems = causes::explain(self, &self.health.problems, trials, &mut found);
+        let diagnosis = Diagnosis { snapshot: self, trials, states: stopped.states };
+        let accepted = diagnosis.add(&self.health.accepted, &mut silenced);
+        let problems = diagnosis.add(&self.health.problems, &mut found);
+        self.health.accepted = accepted;
+        self.health.problems = problems;
         self.health.sort_problems();
 
         found.sort_by_key(|it| std::cmp::Reverse(it.severity));

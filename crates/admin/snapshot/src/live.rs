@@ -5,9 +5,7 @@ use std::time::{Duration, Instant};
 
 use base::iso8601::Zone;
 use base::{NodeId, text};
-use corosync_client::info_flags::{
-    ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, DEVICE_CAST_VOTE, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
-};
+use corosync_client::info_flags::{DEVICE_CAST_VOTE, QUORATE, WAIT_FOR_ALL};
 use corosync_conf::{File, ReadError, Section};
 use health::Health;
 use pacemaker_client::{Error, Overview, Place};
@@ -168,7 +166,6 @@ fn votes_of(own: &corosync_client::NodeInfo) -> Votes {
         is_quorate,
         waits_for_all: !is_quorate && own.flags & WAIT_FOR_ALL != 0 && own.total_votes >= own.quorum,
         has_device_vote: own.flags & DEVICE_CAST_VOTE != 0,
-        can_shrink: own.flags & (LAST_MAN_STANDING | AUTO_TIE_BREAKER | ALLOW_DOWNSCALE) != 0,
     }
 }
 

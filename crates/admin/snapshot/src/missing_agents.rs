@@ -86,3 +86,10 @@ fn may_run(snapshot: &Snapshot, id: &str, around: &[&str], node: &str) -> bool {
     let (against, wishes): (Vec<_>, Vec<_>) = own.partition(|rule| rule.is_against());
     !against.iter().any(|rule| rule.score.contains("INF")) && (!snapshot.is_opt_in || !wishes.is_empty())
 }
+
+/// Removes the finding that a failure has displaced a resource, if another one says that its agent is missing there.
+pub(crate) fn drop_consequences(found: &mut Vec<Finding>) {
+    let missing = found.iter().filter(|it| it.code == Code::AgentMissing);
+    let cleanups: Vec<_> = missing.map(|it| Some(Remedy::CleanUpResource(it.subject.clone()))).collect();
+    found.retain(|it| it.code != Code::Displaced || !cleanups.contains(&it.remedy));
+}

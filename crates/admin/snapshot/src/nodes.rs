@@ -116,7 +116,7 @@ pub(crate) fn all(cluster: &ClusterState, hosts: &[Host]) -> Vec<Node> {
         let own = cluster.node_state(node);
         let runs_checks = n.is_cluster_node() && own.is_online_and_clean() && !own.standby;
         Node {
-            checks: if runs_checks { checks::on_node(&vips, &n.name, own) } else { Vec::new() },
+            checks: if runs_checks { checks::on_node(&vips, &n.name) } else { Vec::new() },
             host: launcher
                 .and_then(|rsc| cluster.current_node(rsc))
                 .map(|host| cluster.node_name(host).to_string()),

@@ -31,6 +31,8 @@ pub enum Observation {
     CutOff {
         node: String,
     },
+    /// The services that may run in another partition.
+    NotKnown(base::Text),
     /// `words` are those of the fence device.
     FencingFailure {
         node: String,

@@ -335,7 +335,7 @@ fn failures(cluster: &ClusterState, own: &[ResourceIdx]) -> Vec<Failure> {
     let failed = cluster.observed.failures.iter().filter(|failed| own.contains(&failed.resource));
     let one = |failed: &scheduler::observed::Failure| {
         let record = cluster.record(*failed);
-        let said = record.exit_reason().map(str::to_string);
+        let said = record.failure_reason().map(str::to_string);
         let code = record.exit().map_or(1, |exit| exit.0);
         let at_s = record.changed_s().filter(|at| *at > 0);
         let threshold = cluster.resource(failed.resource).migration_threshold;

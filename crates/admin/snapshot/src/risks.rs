@@ -1,5 +1,4 @@
-//! Risks in a healthy cluster: resources that could not fail over, a quorum that depends on every node, and operations that
-//! came close to their timeout.
+//! Risks in a healthy cluster: resources that could not fail over, and operations that came close to their timeout.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,8 +11,7 @@ use status::Remedy;
 use xml::{Document, Element};
 
 use crate::{
-    Code, Collection, Finding, NodeKind, NodeState, Observation, Operation, Resource, Snapshot, State,
-    absences, missing_agents,
+    Code, Collection, Finding, NodeState, Observation, Operation, Resource, Snapshot, State, missing_agents,
 };
 
 /// An operation that has used this percentage of its timeout will eventually exceed it.
@@ -30,28 +28,12 @@ pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, trials: &Trials<'_>)
     let mut found = Vec::new();
     let mut missing_agents = missing_agents::all(snapshot, cib.root_element());
     if !snapshot.is_maintenance && !snapshot.lacks_quorum() {
-        found.extend(quorum(snapshot));
         found.extend(snapshot.health.has_unknown_failover().then(unchecked_failover));
         found.extend(failover_risks(snapshot, trials, &mut missing_agents));
     }
     found.extend(missing_agents);
     found.extend(times(snapshot, cib.root_element()));
     found
-}
-
-/// Warns if the loss of one more node would cost quorum.
-fn quorum(snapshot: &Snapshot) -> Option<Finding> {
-    let votes = snapshot.votes.filter(|votes| !votes.can_shrink && !snapshot.serves_without_quorum)?;
-    let there: Vec<_> =
-        snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member && node.state.is_there()).collect();
-    let needed = |votes_of: u32| votes.present.saturating_sub(votes_of) < votes.quorum;
-    let is_tight = there.len() > 1 && there.iter().any(|node| needed(node.votes.unwrap_or(1)));
-    let summary = text!(
-        "If one more node fails, the cluster loses quorum and stops its resources",
-        "Si falla un nodo más, el clúster perderá el quórum y detendrá sus recursos"
-    );
-    let remedy = absences::restore_votes(snapshot).unwrap_or(Remedy::ShowQuorum);
-    is_tight.then(|| Finding::notice(Code::LastVote, "", summary, remedy))
 }
 
 fn unchecked_failover() -> Finding {

@@ -173,17 +173,17 @@ pub(crate) fn management(snapshot: &Snapshot, cluster: &ClusterState) -> Vec<Fin
     found
 }
 
-/// One finding for each resource that has been set to unmanaged, or for its group or clone if all its members have.
+/// Whether a resource has been set to unmanaged, or all its members have.
+pub(crate) fn is_unmanaged(resource: &Resource) -> bool {
+    let is_set = |(name, value): &(String, String)| name == "is-managed" && !base::is_true(value);
+    (!resource.is_managed && resource.meta.iter().any(is_set))
+        || (!resource.members.is_empty() && resource.members.iter().all(is_unmanaged))
+}
+
+/// One finding for each of the outermost such resources.
 fn unmanaged(resources: &[Resource], found: &mut Vec<Finding>) {
-    fn is_set(resource: &Resource) -> bool {
-        resource
-            .meta
-            .iter()
-            .any(|(name, value)| name == "is-managed" && !resource.is_managed && !base::is_true(value))
-            || (!resource.members.is_empty() && resource.members.iter().all(is_set))
-    }
     for resource in resources {
-        if is_set(resource) {
+        if is_unmanaged(resource) {
             let id = &resource.id;
             let summary = text!(
                 "{id} is not managed: the cluster will not recover it",

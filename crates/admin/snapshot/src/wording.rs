@@ -21,9 +21,10 @@ impl Observation {
             Observation::Check(check) => check.describe(),
             Observation::Absence { node, absence } => absent(node, absence),
             Observation::CutOff { node } => text!(
-                "{node} is cut off, and the service may be running on another node",
-                "{node} está aislado y el servicio puede estar activo en otro nodo"
+                "{node} is cut off, and whether another node runs the service is not known from here",
+                "{node} está aislado, y desde aquí no se sabe si otro nodo ejecuta el servicio"
             ),
+            Observation::NotKnown(names) => event_log::health::not_known(names),
             Observation::FencingFailure { words, .. } => {
                 text!("the last attempt failed: {words}", "el último intento falló: {words}")
             }
@@ -75,7 +76,7 @@ fn absent(name: &str, absence: &Absence) -> Text {
         Absence::FencingRequested(cause) => {
             Trigger::Fencing { node: name.into(), cause: cause.clone() }.describe()
         }
-        Absence::Lost(Doubt::NoQuorum) => {
+        Absence::Lost(Doubt::NoContact) => {
             text!("this partition has no contact with {name}", "esta partición no tiene contacto con {name}")
         }
         Absence::Lost(Doubt::SecondCopy) => text!(

@@ -3,7 +3,6 @@
 use std::fmt;
 
 use base::{Text, text};
-use cib_model::vip::GAIN_FAILURE;
 use serde::{Deserialize, Serialize};
 
 use crate::one_line;
@@ -69,7 +68,9 @@ pub enum Reason {
     },
     /// Another host answers for an address while a node is missing.
     MayRunTwice,
-    /// The cluster cannot tell whether it runs.
+    /// A host that is not in contact with the problem's node serves the address.
+    ServedElsewhere,
+    /// The cluster cannot tell whether it runs. Without a node, it may run in another partition.
     Unconfirmed,
     /// Maintenance mode has suspended its monitors.
     Unmonitored,
@@ -221,6 +222,11 @@ impl Problem {
                 "{id} may be running on both {node} and a node that is cut off or hung",
                 "{id} puede estar activo a la vez en {node} y en un nodo aislado o bloqueado"
             ),
+            Reason::ServedElsewhere => text!(
+                "{node} has no contact with the host that serves {id}",
+                "{node} no tiene contacto con el equipo que sirve {id}"
+            ),
+            Reason::Unconfirmed if self.node.is_none() => not_known(&id.into()),
             Reason::Unconfirmed => text!("the state of {id} is unknown", "se desconoce el estado de {id}"),
             Reason::Unmonitored => text!(
                 "{id} is in maintenance and is not monitored",
@@ -294,6 +300,30 @@ impl Problem {
         }
     }
 
+    /// What to do about it, for the kinds that no command of the cluster repairs.
+    #[must_use]
+    pub fn hint(&self) -> Option<Text> {
+        let node = self.node.as_deref().unwrap_or_default();
+        Some(match &self.reason {
+            Reason::MayRunTwice => text!(
+                "repair the cluster network, or keep a node whose service works and power off the other",
+                "repare la red del clúster, o conserve un nodo cuyo servicio funcione y apague el otro"
+            ),
+            Reason::ServedElsewhere => text!(
+                "check the network and the firewall (UDP port 5405) between {node} and the other nodes",
+                "revise la red y el cortafuegos (puerto UDP 5405) entre {node} y los demás nodos"
+            ),
+            Reason::LinkDown { peer, .. } => text!(
+                "check the cables and switches between {node} and {peer}",
+                "revise los cables y conmutadores entre {node} y {peer}"
+            ),
+            Reason::DiskFull { path } => {
+                text!("free some space in {path} on {node}", "libere espacio en {path} de {node}")
+            }
+            _ => return None,
+        })
+    }
+
     #[must_use]
     pub fn describe(&self) -> Text {
         let summary = self.summary();
@@ -302,6 +332,12 @@ impl Problem {
             None => summary,
         }
     }
+}
+
+/// All that a node can say of services while it has no contact with the nodes that may run them.
+#[must_use]
+pub fn not_known(names: &Text) -> Text {
+    text!("the state of {names} is not known from here", "desde aquí no se conoce el estado de {names:#}")
 }
 
 /// Says which resources were promoted, and which were active, on all of these nodes. One list may be empty.
@@ -346,16 +382,4 @@ pub struct Report {
     pub helpers: Vec<String>,
     /// For how long the new faults had lasted when they were reported.
     pub waited_ms: u64,
-}
-
-/// Why a check does not pass, for a sentence that already says that it failed.
-#[must_use]
-pub fn check_failure(result: &cib_model::vip::CheckResult<'_>) -> Option<String> {
-    result.problem().map(|text| text.trim_start_matches("the check fails: ").into())
-}
-
-/// Whether a link check reports that `--on-gain` fails. Its node attributes say so only by this prefix.
-#[must_use]
-pub fn has_failed_gain(result: &cib_model::vip::CheckResult<'_>) -> bool {
-    result.reason.iter().chain(&result.warning).any(|text| text.starts_with(GAIN_FAILURE))
 }

@@ -81,7 +81,7 @@ impl Observer {
         if !self.failed_checks.remove(&key) {
             self.failed_checks.insert(key);
         }
-        Some(Event::Check { resource: resource.into(), node, failure: crate::health::check_failure(&result) })
+        Some(Event::Check { resource: resource.into(), node, failure: result.problem() })
     }
 
     /// The events for the operation results in a message.
@@ -206,7 +206,7 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
     } else if is_monitor && is_good {
         return None;
     }
-    let said = result.exit_reason();
+    let said = result.failure_reason();
     let meaning = || match code {
         NOT_RUNNING if is_monitor => "not running",
         _ => exit.text(),

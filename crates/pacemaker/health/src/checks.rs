@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_model::vip::{self, Part};
-use event_log::health::has_failed_gain;
+use cib_model::vip::{self, LinkCause, Part};
 use scheduler::ClusterState;
 use scheduler::observed::NodeState;
 
@@ -17,6 +16,8 @@ pub(crate) struct Checks {
     pub missing: BTreeMap<String, Problem>,
     /// For each address that a missing node seems to hold too.
     pub splits: BTreeMap<String, Problem>,
+    /// For each address that a node has found on a host with which it has no contact.
+    pub served_elsewhere: BTreeMap<String, Problem>,
     /// The addresses for which another host answers too.
     pub contested: BTreeSet<String>,
     /// The addresses whose check fails on all nodes, without banning them.
@@ -62,6 +63,17 @@ impl Checks {
                             ..Problem::new(Level::Unknown, Reason::Unconfirmed).on(&node.name)
                         };
                         checks.missing.insert(address.id().into(), problem);
+                    }
+                }
+
+                for result in results.iter().filter(|it| it.cause == Some(LinkCause::ServedElsewhere)) {
+                    for address in vip.parts(Part::Address) {
+                        let problem = Problem {
+                            resource: Some(address.id().into()),
+                            detail: result.reason.map(str::to_string),
+                            ..Problem::new(Level::Degraded, Reason::ServedElsewhere).on(&node.name)
+                        };
+                        checks.served_elsewhere.insert(address.id().into(), problem);
                     }
                 }
 
@@ -134,6 +146,22 @@ impl Checks {
     }
 }
 
+fn has_failed_gain(result: &vip::CheckResult<'_>) -> bool {
+    result.cause == Some(LinkCause::Gain)
+}
+
+/// Whether the link check fails on every node of this partition, because of its own interfaces.
+pub(crate) fn lacks_network(state: &ClusterState) -> bool {
+    let vips = vip::all(&state.config.cib);
+    let is_unplugged = |node: &str| {
+        let mut results = vips.iter().flat_map(|vip| vip.checks.iter().zip(vip.results(node)));
+        results.any(|(check, it)| {
+            check.tests_link() && it.level == Some(vip::Level::Failed) && it.cause.is_none()
+        })
+    };
+    state.nodes().filter(|(_, own)| own.is_online_and_clean()).all(|(node, _)| is_unplugged(&node.name))
+}
+
 fn of_warning(result: &vip::CheckResult<'_>, level: Level, address: &str) -> Problem {
     Problem {
         resource: Some(address.into()),
@@ -174,7 +202,7 @@ fn describe_failure(vip: &vip::VirtualIp<'_>, result: &vip::CheckResult<'_>) -> 
         .checks
         .iter()
         .filter(|it| it.resource.parameter("check").or(it.resource.parameter("command")).is_some());
-    let failure = event_log::health::check_failure(result)?;
+    let failure = result.problem()?;
     let is_ambiguous = result.reason.is_some() && service_checks.count() > 1;
     Some(if is_ambiguous { format!("{}: {failure}", result.check) } else { failure })
 }

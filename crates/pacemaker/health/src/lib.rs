@@ -5,6 +5,7 @@
 
 pub mod accepted;
 mod checks;
+mod contact;
 mod facts;
 mod fencings;
 pub mod incidents;
@@ -26,6 +27,7 @@ use cib_model::vip::{self, Part};
 use event_log::diagnosis::Block;
 pub use event_log::health::{Level, Origin, Problem, Reason};
 use event_log::incident::Place;
+pub use event_log::incident::Verdict;
 pub use facts::{Facts, FailedStop, Votes};
 pub use fencings::{FencingSuccess, NodeFencing};
 pub use nodes::is_in_standby;
@@ -72,6 +74,10 @@ pub struct Health {
     pub(crate) silenced: keys::Silenced,
     #[serde(skip)]
     pub(crate) acceptances: Vec<accepted::Acceptance>,
+    /// Every enabled service is an address that a host without contact to this partition serves. The fault is then this
+    /// partition's own, and no outage.
+    #[serde(skip)]
+    pub is_isolated: bool,
     /// An operation that changes a resource is in progress.
     #[serde(skip)]
     pub(crate) is_busy: bool,
@@ -139,6 +145,7 @@ impl Health {
         services::assess(schedule, facts, trials, &mut health);
         nodes::assess(&schedule.state, facts, &mut health);
         split_risk::assess(&schedule.state, facts, &mut health);
+        contact::assess(&schedule.state, &mut health);
         health.relations = Relations::of(schedule, &health.primitives);
         health.add_unserved_addresses();
         health.add_virtual_ips();
@@ -162,7 +169,11 @@ impl Health {
     /// Problems of equal urgency keep their order.
     pub fn sort_problems(&mut self) {
         self.problems.sort_by_key(|it| {
-            let blocks_recovery = matches!(it.reason, Reason::NoQuorum | Reason::NodeUnclean);
+            let blocks_recovery = if self.is_isolated {
+                it.reason == Reason::ServedElsewhere
+            } else {
+                matches!(it.reason, Reason::NoQuorum | Reason::NodeUnclean)
+            };
             (
                 !blocks_recovery,
                 Reverse(it.level),

@@ -327,6 +327,13 @@ impl<'a, 't> Assessment<'a, 't> {
             return Vec::from_iter(self.failed_device(service));
         }
 
+        if let Some(problem) = self.checks.served_elsewhere.get(service.id)
+            && service.working().is_empty()
+            && !self.intent.excludes(service.first(), Role::Started)
+        {
+            return vec![problem.clone()];
+        }
+
         let mut found = Vec::from_iter(service.duplicate().or_else(|| self.unavailability(service)));
         // A missing remote node only costs redundancy. The services that it ran have problems of their own.
         if self.state.resource(service.first()).is_connection {
@@ -387,7 +394,7 @@ impl<'a, 't> Assessment<'a, 't> {
         }
 
         let task = record.task().map(String::from).unwrap_or_default();
-        let text = record.exit_reason().or(record.exit().map(|exit| exit.text())).unwrap_or("error");
+        let text = record.failure_reason().or(record.exit().map(|exit| exit.text())).unwrap_or("error");
         Problem { detail: Some(format!("{task} failed on {node}: {text}")), ..problem.on(node) }
     }
 
@@ -506,12 +513,15 @@ impl<'a, 't> Assessment<'a, 't> {
 
         let failover = self.failover(service, problems);
         let doubtful_node = service.doubtful_node(service.serving_role()).filter(|_| nodes.is_empty());
+        let is_out_of_sight = problems.iter().any(|it| {
+            it.reason == Reason::ServedElsewhere || (it.reason == Reason::Unconfirmed && it.node.is_none())
+        });
         let place = Place {
             nodes,
             may_run_on: doubtful_node.map(|node| state.node_name(node).to_string()),
             separate_outage: None,
             address: address.flatten(),
-            may_run_elsewhere: false,
+            may_run_elsewhere: is_out_of_sight,
             has_spare: matches!(failover, Failover::To(_)),
             is_contested: self.checks.contested.contains(service.id),
             is_kept: self.checks.failing_everywhere.contains(service.id)

@@ -295,10 +295,8 @@ pub(crate) fn failing_address(nodes: [&str; 2]) -> String {
 
     let unchecked =
         cib(&resources, &rules, nodes).replace(AGENT, "class='ocf' provider='heartbeat' type='IPaddr2'");
-    with_attribute(&unchecked, "a-check", "0").replace(
-        "<nvpair id='v'",
-        "<nvpair id='w' name='a-check-reason' value='the check fails: refused'/><nvpair id='v'",
-    )
+    with_attribute(&unchecked, "a-check", "0")
+        .replace("<nvpair id='v'", "<nvpair id='w' name='a-check-reason' value='refused'/><nvpair id='v'")
 }
 
 #[test]

@@ -122,8 +122,6 @@ impl Message {
         let mut incident = due.row.incident.clone();
         let is_open = due.severity > Severity::Info;
         let status = if is_open { State::Open } else { State::Resolved };
-        let label = if is_open { due.severity.name() } else { "resolved" }.to_uppercase();
-        let subject = incident.subject(&format!("{label} {}", sender.cluster), now_ms);
 
         let mut text = if let Some(entries) = entries {
             event_log::incident::locate(std::slice::from_mut(&mut incident), entries);
@@ -154,7 +152,7 @@ impl Message {
             id: incident.id.clone(),
             status: status.to_string(),
             severity: due.severity,
-            subject,
+            subject: due.subject(&sender.cluster, now_ms),
             text: shortened(&text, TEXT_BYTES_MAX) + &footer,
             incident: json!(incident),
             merged: due.incidents().skip(1).map(merged).collect(),

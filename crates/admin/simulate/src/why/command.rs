@@ -7,7 +7,7 @@ use std::sync::Arc;
 use base::ExitCode;
 use base::iso8601::Zone;
 use cib_model::vip::{self, Part};
-use health::Health;
+use health::{Health, Verdict};
 use scheduler::{Schedule, Settings};
 use serde_json::{Value, json};
 use status::fencing::Known;
@@ -75,7 +75,16 @@ fn run(
     let resource = args.resource.as_deref().map(|name| vip::resource_id(cib, name));
     let health_text = health.as_ref().map(|it| health_lines(&schedule, it, resource)).unwrap_or_default();
 
+    // The scheduler of a node without contact takes the other nodes for offline, and would advise repairing them.
+    let is_unseen = |id: &str| {
+        let service = health.as_ref().and_then(|it| it.primitives.get(id));
+        service.is_some_and(|it| it.place.verdict() == Verdict::NotKnown)
+    };
+
     match resource {
+        Some(id) if !args.json && is_unseen(id) => {
+            Ok(format!("{note}The state of {id} is not known from here.\n{health_text}"))
+        }
         Some(id) => {
             let answers = explain(&schedule, id).ok_or_else(|| unknown(&schedule, id))?;
             let diagnoses = diagnose(&schedule, &options, &answers);
@@ -112,8 +121,13 @@ fn health_lines(schedule: &Schedule, health: &Health, id: Option<&str>) -> Strin
     let ids: BTreeSet<&str> =
         members.map(|it| state.resource(it).configured_id().as_str()).chain([id]).collect();
     let blocks = health.blocks_of(|it| it.resource.as_deref().is_some_and(|id| ids.contains(id)));
-    let problems: String = blocks.iter().map(|it| format!("  {}\n", it.summary())).collect();
-    format!("Health: {}\n{problems}", level.name())
+
+    let mut text = format!("Health: {}\n", level.name());
+    for block in blocks {
+        text += &format!("  {}\n", block.summary());
+        text.extend(block.steps.iter().map(|it| format!("    Next: {}\n", it.line())));
+    }
+    text
 }
 
 fn unknown(schedule: &Schedule, id: &str) -> Failure {

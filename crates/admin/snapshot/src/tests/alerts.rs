@@ -52,7 +52,6 @@ impl Dc {
             quorum: votes.quorum,
             expected,
             highest_expected: expected,
-            can_shrink: false,
             is_quorate: present >= votes.quorum,
             waits_for_all: false,
             has_device_vote: false,
@@ -453,8 +452,7 @@ fn an_address_that_follows_a_role_needs_no_repair_of_the_replica() {
 #[test]
 fn an_address_is_down_while_its_gain_fails() {
     let end = "</instance_attributes></transient_attributes>";
-    let warning =
-        "<nvpair id='w' name='a-check-warning' value='the command for the gain has failed: token expired'/>";
+    let warning = "<nvpair id='w' name='a-check-warning' value='token expired'/><nvpair id='c' name='a-check-cause' value='on-gain'/>";
     let failing = checked_address().replacen(end, &format!("{warning}{end}"), 1);
 
     let mut dc = Dc::new(2, 1);
@@ -492,4 +490,54 @@ fn a_start_that_fails_for_another_reason_is_news() {
     };
     assert_eq!(marks("a:no space"), marks("a:no space"));
     assert_ne!(marks("a:no space"), marks("a:no login"));
+}
+
+#[test]
+fn a_node_that_sees_its_only_address_served_warns_about_itself() {
+    let held_back = ["a-check=0", "a-check-cause=served-elsewhere", "a-check-reason=another host serves it"];
+    let alone = |others: &str, quorum: &str| {
+        let resources = format!(
+            "<primitive id='a' class='ocf' provider='heartbeat' type='IPaddr2'/>\
+             <primitive id='a-check' class='ocf' provider='relevo' type='healthcheck'/>{others}"
+        );
+        cluster(&resources, &[&held_back, &["offline"]]).replace("have-quorum='1'", quorum)
+    };
+
+    // The other hosts get a minute to boot.
+    let after_boot = |votes, cib: &str| {
+        let mut dc = Dc::new(2, votes);
+        for _ in 0..6 {
+            dc.run(cib);
+        }
+        (dc.run(cib), dc)
+    };
+
+    for (votes, quorum) in [(1, "have-quorum='1'"), (2, "have-quorum='0'")] {
+        let (status, dc) = after_boot(votes, &alone("", quorum));
+        let [block] = &blocks(&status)[..] else { panic!("{:#?}", blocks(&status)) };
+        assert_eq!(block[0], "n1 has no contact with the host that serves a");
+        assert!(block.last().unwrap().contains("firewall"), "{block:?}");
+        assert_eq!((status.health.level, dc.incident().severity()), (Level::Degraded, Urgency::Warning));
+        assert_eq!(dc.incident().outages, []);
+    }
+
+    let (status, dc) = after_boot(2, &alone(&primitives(&["db"]), "have-quorum='0'"));
+    assert_eq!((status.health.level, dc.incident().severity()), (Level::Down, Urgency::Critical));
+    assert!(
+        blocks(&status)[0].contains(&"the state of db is not known from here".into()),
+        "{:?}",
+        blocks(&status)
+    );
+}
+
+#[test]
+fn a_primary_that_has_restarted_as_a_replica_is_found_unpromoted() {
+    let cib = cluster(PROMOTABLE, &[&["db:"], &[]])
+        .replacen("operation='start' interval='0'", "operation='monitor' interval='1000'", 1)
+        .replacen("rc-code='1'", "rc-code='0'", 1)
+        .replacen("transition-key='1:1:0:", "transition-key='1:1:8:", 1);
+    assert_eq!(
+        of_text(&cib, &Outside::default()).resource("db").unwrap().failures[0].text,
+        "found unpromoted"
+    );
 }

@@ -136,7 +136,7 @@ fn the_first_fault_of_an_incident_is_in_no_block() {
     };
     let mut incident = Incident::new("i".into(), 0, trigger);
     incident.problems = of_text(&cib, &Outside::default()).health.problems;
-    let alert = format!("{} {:?}", incident.subject("WARNING shop", 0), incident.brief(0));
+    let alert = format!("{} {:?}", incident.subject("WARNING shop", None, 0), incident.brief(0));
 
     let mut outside = Outside::default();
     outside.published.table.rows.push(Row::new(incident));
@@ -155,7 +155,6 @@ fn after(events: &[serde_json::Value]) -> Vec<Vec<String>> {
         quorum: 2,
         expected: 3,
         highest_expected: 3,
-        can_shrink: false,
         is_quorate: true,
         waits_for_all: false,
         has_device_vote: false,

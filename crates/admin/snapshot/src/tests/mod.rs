@@ -245,9 +245,11 @@ fn the_effect_of_the_next_failure_is_a_warning() {
         .replace("cli-ban-lone-on-n1", "away")
         .replace("exec-time='21'", "exec-time='17000'")
         .replace("rc-code='7'", "rc-code='0'");
-    let foreseen = |text: &str, votes: Option<Votes>| -> Vec<(String, Option<String>)> {
+    let foreseen = |text: &str, votes: Option<health::Votes>| -> Vec<(String, Option<String>)> {
         let cib = Arc::new(Document::parse(text).unwrap());
-        let snapshot = Snapshot::new(&cib, &Outside { now_s: 1_000, votes, ..Outside::default() }).unwrap();
+        let mut outside = Outside { now_s: 1_000, ..Outside::default() };
+        outside.published.facts.votes = votes;
+        let snapshot = Snapshot::new(&cib, &outside).unwrap();
         let told = snapshot.findings.into_iter().filter(|it| it.is_warning && it.code != Code::Protection);
         told.map(|warning| (warning.to_string(), shown(&warning.remedy))).collect()
     };
@@ -277,21 +279,11 @@ fn the_effect_of_the_next_failure_is_a_warning() {
     assert_eq!(foreseen(&chained, None)[0], both);
 
     // Two nodes without `two_node`.
-    let votes = |quorum, can_shrink| {
-        Some(Votes {
-            present: 2,
-            quorum,
-            expected: 2,
-            highest_expected: 2,
-            can_shrink,
-            is_quorate: true,
-            waits_for_all: false,
-            has_device_vote: false,
-        })
+    let votes = |quorum| {
+        Some(health::Votes { quorum, nodes: [("n1".into(), 1), ("n2".into(), 1)].into(), device: None })
     };
-    assert_eq!(foreseen(&whole, votes(1, false)), std::slice::from_ref(&slow));
-    assert_eq!(foreseen(&whole, votes(2, true)), [slow]);
-    assert!(foreseen(&whole, votes(2, false))[0].0.starts_with("If one more node fails"));
+    assert_eq!(foreseen(&whole, votes(1)), [slow]);
+    assert!(foreseen(&whole, votes(2))[0].0.starts_with("If one more node fails"));
 }
 
 /// One of two nodes has started alone. There is no DC, no node is unclean, and there is one remedy.
@@ -305,7 +297,6 @@ fn a_node_in_wait_for_all_gets_advice() {
         quorum: 1,
         expected: 2,
         highest_expected: 2,
-        can_shrink: false,
         is_quorate: false,
         waits_for_all: true,
         has_device_vote: false,
@@ -598,11 +589,16 @@ fn the_remedy_for_an_unhealthy_node_shows_its_health_attributes() {
 
 /// A lone node on which the link check of a virtual IP fails.
 fn failed_link(impairment: &str) -> Snapshot {
-    link_result("0", "impairment", impairment)
+    link_result("0", &[("impairment", impairment)])
 }
 
-/// A lone node whose link check has this level, and one further attribute.
-fn link_result(level: &str, suffix: &str, value: &str) -> Snapshot {
+/// A lone node whose link check has this level, and the attributes with these suffixes.
+fn link_result(level: &str, details: &[(&str, &str)]) -> Snapshot {
+    let pair = |(suffix, value): &(&str, &str)| {
+        format!("<nvpair id='t-{suffix}' name='v-link-{suffix}' value='{value}'/>")
+    };
+    let details: String = details.iter().map(pair).collect();
+
     let mut parts = String::new();
     for (id, provider, agent) in
         [("v", "heartbeat", "IPaddr2"), ("v-hook", "relevo", "vip-hook"), ("v-link", "relevo", "healthcheck")]
@@ -616,7 +612,7 @@ fn link_result(level: &str, suffix: &str, value: &str) -> Snapshot {
         <expression id='ve' attribute='v-link' operation='eq' value='0'/></rule></rsc_location>";
     let attributes = format!(
         "</lrm><transient_attributes id='1'><instance_attributes id='t'><nvpair id='t1' name='v-link' value='{level}'/>\
-         <nvpair id='t2' name='v-link-{suffix}' value='{value}'/></instance_attributes></transient_attributes>"
+         {details}</instance_attributes></transient_attributes>"
     );
     let cib = alone().replace("</resources><constraints>", &format!("{parts}</resources><constraints>{ban}"));
     of_text(&cib.replace("</lrm>", &attributes), &Outside::default())
@@ -636,7 +632,7 @@ fn a_failed_hook_is_no_fault_of_the_network() {
 
 #[test]
 fn the_first_failure_of_a_hook_is_no_failed_check() {
-    let snapshot = link_result("1000", "warning", "the command for the gain has failed: exit status 1");
+    let snapshot = link_result("1000", &[("warning", "exit status 1"), ("cause", "on-gain")]);
     assert_finding(
         &snapshot,
         &["the --on-gain command of v failed on n1", "repair the --on-gain command on n1"],

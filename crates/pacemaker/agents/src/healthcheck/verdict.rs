@@ -3,13 +3,13 @@
 use std::time::SystemTime;
 
 use cib_model::vip::{
-    Level, UNIT_SUFFIX, conflict_attribute, impairment_attribute, reason_attribute, since_attribute,
-    warning_attribute,
+    Level, LinkCause, UNIT_SUFFIX, cause_attribute, conflict_attribute, impairment_attribute,
+    reason_attribute, since_attribute, warning_attribute,
 };
 use pacemaker_client::{Attributes, Error, Place, Update};
 
 /// The attributes of one check.
-const ATTRIBUTE_COUNT: usize = 8;
+const ATTRIBUTE_COUNT: usize = 9;
 /// So many fit into one message.
 const MAX_BATCH: usize = 200;
 
@@ -59,6 +59,7 @@ pub(crate) struct Verdict {
     pub warning: Option<String>,
     pub has_conflict: bool,
     pub impairment: Option<u8>,
+    pub cause: Option<LinkCause>,
     /// See [`UNIT_SUFFIX`].
     pub dead_unit: Option<&'static str>,
     reason: Option<String>,
@@ -79,6 +80,7 @@ impl Verdict {
             (warning_attribute(check), self.warning.clone()),
             (conflict_attribute(check), self.has_conflict.then(|| "1".into())),
             (impairment_attribute(check), self.impairment.map(|rank| rank.to_string())),
+            (cause_attribute(check), self.cause.map(|cause| cause.name().into())),
             (stable_attribute(check), self.is_stable.then(|| "1".into())),
             (since_attribute(check), self.since_ms.map(|ms| ms.to_string())),
             (reason_attribute(check), self.reason.clone()),

@@ -5,7 +5,7 @@ use std::io;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
-use cib_model::vip::{GAIN_FAILURE, Impairment};
+use cib_model::vip::Impairment;
 
 use super::cluster::{Observer, Peer, Service};
 use super::{Duty, duty, wake};
@@ -86,7 +86,7 @@ impl Failure {
     }
 
     fn text(&self) -> String {
-        format!("{GAIN_FAILURE}: {}", self.cause)
+        format!("the command for the gain has failed: {}", self.cause)
     }
 }
 

@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 use std::time::Instant;
 
-use cib_model::vip::{Impairment, Level};
+use cib_model::vip::{Impairment, Level, LinkCause};
 use sys::rtnl::Link;
 
 use super::cluster::{Observer, Peer, Service};
@@ -120,7 +120,10 @@ impl LinkCheck {
             self.tracker.assume_healthy();
             warning = warning.or(failure.take());
         }
-        warning = warning.or_else(|| gains.warning(service?));
+        let gain_warning = service.and_then(|service| gains.warning(service)).filter(|_| warning.is_none());
+        let fails_gain =
+            impairment == Some(Impairment::GainFails) || (gain_warning.is_some() && failure.is_none());
+        warning = warning.or(gain_warning);
 
         let objection =
             service.and_then(|service| lone_start.objection(service)).filter(|_| failure.is_none());
@@ -131,6 +134,8 @@ impl LinkCheck {
             // The other holder may have failed just now.
             self.tracker.assume_healthy();
         }
+        let held_back = self.is_held_back.then_some(LinkCause::ServedElsewhere);
+        self.tracker.verdict.cause = held_back.or(fails_gain.then_some(LinkCause::Gain));
         failure = failure.or(objection);
 
         if let Some(text) = warning.as_ref().filter(|_| warning != self.tracker.verdict.warning) {

@@ -127,6 +127,17 @@ impl<'a> Record<'a> {
         self.0.attr("exit-reason").filter(|reason| !reason.is_empty())
     }
 
+    /// Why the operation counts as failed, if its exit status does not say so: the agent's words, or the role that a monitor
+    /// has found instead of the expected one.
+    pub fn failure_reason(self) -> Option<&'a str> {
+        let role = match (self.exit(), self.expected_exit()) {
+            (Some(OcfExit::OK), Some(OcfExit::RUNNING_PROMOTED)) => Some("found unpromoted"),
+            (Some(OcfExit::RUNNING_PROMOTED), Some(OcfExit::OK)) => Some("found promoted"),
+            _ => None,
+        };
+        self.exit_reason().or(role)
+    }
+
     pub fn transition(self) -> Option<TransitionKey<'a>> {
         self.0.attr("transition-key").and_then(parse_transition_key)
     }

@@ -153,8 +153,33 @@ pub fn warning_attribute(check: &str) -> String {
     format!("{check}-warning")
 }
 
-/// The warning or the reason of a link check begins with this while `--on-gain` fails.
-pub const GAIN_FAILURE: &str = "the command for the gain has failed";
+/// The node attribute with the [`LinkCause`] of a link check's reason or warning.
+pub fn cause_attribute(check: &str) -> String {
+    format!("{check}-cause")
+}
+
+/// What a link check reports, if that is no fault of the node's network.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LinkCause {
+    /// The `--on-gain` command fails.
+    Gain,
+    /// A host that is not in contact with this node serves the address.
+    ServedElsewhere,
+}
+
+impl LinkCause {
+    /// The value of the node attribute.
+    pub const fn name(self) -> &'static str {
+        match self {
+            LinkCause::Gain => "on-gain",
+            LinkCause::ServedElsewhere => "served-elsewhere",
+        }
+    }
+
+    fn of_attribute(value: &str) -> Option<LinkCause> {
+        [LinkCause::Gain, LinkCause::ServedElsewhere].into_iter().find(|cause| cause.name() == value)
+    }
+}
 
 /// A fault despite which a virtual IP may be of use, from the least serious one. The nodes exchange the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -191,13 +216,19 @@ pub struct CheckResult<'a> {
     pub failing_since_ms: Option<u64>,
     pub warning: Option<&'a str>,
     pub has_conflict: bool,
+    pub cause: Option<LinkCause>,
 }
 
 impl<'a> CheckResult<'a> {
     pub fn read(cib: &'a Document, node: &str, check: &'a str) -> CheckResult<'a> {
         let state = status::node_named(cib, node);
         let attribute = |name: &str| state?.attribute(name);
+        // A node of release 0.5.0 publishes only the rank.
+        let rank = attribute(&impairment_attribute(check)).and_then(|rank| rank.parse().ok());
+        let ranked_cause = (rank == Some(Impairment::GainFails as u8)).then_some(LinkCause::Gain);
+
         CheckResult {
+            cause: attribute(&cause_attribute(check)).and_then(LinkCause::of_attribute).or(ranked_cause),
             check,
             level: attribute(check).and_then(Level::of_attribute),
             reason: attribute(&reason_attribute(check)),
@@ -228,6 +259,11 @@ pub struct Check<'a> {
 }
 
 impl Check<'_> {
+    /// Whether it tests the interfaces of the node, and not a service or a gateway.
+    pub fn tests_link(&self) -> bool {
+        ["host_list", "check", "command", "unit"].iter().all(|name| self.resource.parameter(name).is_none())
+    }
+
     /// See [`ROLE_CHECK`].
     pub fn tests_role(&self) -> bool {
         self.is_required && self.resource.meta(ROLE_CHECK).and_then(base::parse_bool) == Some(true)

@@ -113,12 +113,17 @@ impl Incident {
     }
 
     /// The headline as the subject of a message. If that is too long, it has the most complete form of the cause that fits.
+    /// `outage` names all that is down in the cluster, and replaces this incident's own impact.
     #[must_use]
-    pub fn subject(&self, label: &str, now_ms: i64) -> String {
-        let impact = one_line(&format!("{label}: {}", self.impact(now_ms)));
-        let mut forms = vec![one_line(&format!("{label}: {}", self.headline(now_ms)))];
+    pub fn subject(&self, label: &str, outage: Option<&str>, now_ms: i64) -> String {
+        let (impact, headline) = match outage {
+            Some(outage) => (outage.into(), format!("{outage}: {}", self.brief_cause())),
+            None => (self.impact(now_ms).english, self.headline(now_ms)),
+        };
+        let impact = one_line(&format!("{label}: {impact}"));
+        let mut forms = vec![one_line(&format!("{label}: {headline}"))];
         if let Some(ShortCause { node, words }) = self.short_cause(now_ms) {
-            let unnamed = node.filter(|_| !self.is_titled_by_fault(now_ms));
+            let unnamed = node.filter(|_| outage.is_some() || !self.is_titled_by_fault(now_ms));
             forms.extend(unnamed.map(|node| one_line(&format!("{impact} ({node}: {words})"))));
             forms.push(one_line(&format!("{impact} ({words})")));
         }

@@ -4,17 +4,49 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::{Text, text};
 
-use super::{Bound, Incident, State, Trigger, Wait};
+use super::{Bound, Incident, Place, State, Trigger, Verdict, Wait, name_services};
 use crate::health::{Level, Problem, Reason, found_twice};
 use crate::history::{Outage, downtimes_ms, duration};
 
 /// Downtimes that differ by less than this are given as one.
 const ALIKE_MS: u64 = 500;
 
-/// What is known of addresses that stay in place. Their clients may well be served.
+/// Names the services that do not serve, each with its verdict; `None` if there are none.
+pub fn describe_outage<'a>(
+    verdicts: &BTreeMap<&'a str, Verdict>,
+    place_of: impl Fn(&str) -> Option<&'a Place>,
+) -> Option<Text> {
+    let with = |wanted: &[Verdict]| {
+        let ids = Vec::from_iter(verdicts.iter().filter(|(_, it)| wanted.contains(it)).map(|(id, _)| *id));
+        let verb = if ids.len() == 1 { "is" } else { "are" };
+        (!ids.is_empty()).then(|| (name_services(ids, &place_of), verb))
+    };
+
+    let mut parts = Vec::new();
+    if let Some((names, verb)) = with(&[Verdict::Down]) {
+        parts.push(text!("{names} {verb} down", "{names:#} sin servicio"));
+    }
+    if let Some((names, _)) = with(&[Verdict::Unconfirmed, Verdict::NotKnown]) {
+        parts.push(text!("{names} may be down", "{names:#} quizá sin servicio"));
+    }
+    if let Some((names, _)) = with(&[Verdict::Unverified]) {
+        parts.push(text!(
+            "the check of {names} fails on all nodes",
+            "la comprobación de {names:#} falla en todos los nodos"
+        ));
+    }
+    parts.into_iter().reduce(|list, next| text!("{list}, and {next}", "{list:#}, y {next:#}"))
+}
+
+/// What is down now in any of these incidents.
 #[must_use]
-pub fn failing_everywhere(names: &Text) -> Text {
-    text!("the check of {names} fails on all nodes", "la comprobación de {names:#} falla en todos los nodos")
+pub fn present_outage(incidents: &[&Incident]) -> Option<Text> {
+    let verdicts = incidents.iter().flat_map(|it| it.verdicts()).collect();
+    let outage = describe_outage(&verdicts, |id| incidents.iter().find_map(|it| it.places.get(id)));
+
+    // A partition that has just lost quorum may still be stopping its services.
+    let lacks_quorum = incidents.iter().any(|it| it.waits.contains(&Wait::Quorum));
+    outage.or(lacks_quorum.then(|| text!("services may be down", "los servicios pueden estar caídos")))
 }
 
 impl Incident {
@@ -40,7 +72,7 @@ impl Incident {
 
     /// What the incident itself has observed of its services; `None` if the status has more to say.
     pub(super) fn measured_impact(&self, now_ms: i64) -> Option<Text> {
-        if let Some(outage) = self.present_impact() {
+        if let Some(outage) = present_outage(&[self]) {
             return Some(outage);
         }
         if self.may_affect_clients() {
@@ -62,8 +94,13 @@ impl Incident {
             None
         } else if self.has_unknown_downtime() {
             Some(text!("the downtime is unknown", "se desconoce la inactividad"))
+        } else if let Some(other) = self.concurrent_outage.as_ref().filter(|_| self.is_open()) {
+            Some(text!(
+                "overtaken by the outage of incident {other}",
+                "superado por la interrupción del incidente {other}"
+            ))
         } else if self.concurrent_outage.is_some() {
-            Some(text!("there was no further downtime", "no hubo más inactividad"))
+            Some(text!("this fault has ended", "este fallo ha terminado"))
         } else {
             Some(text!("no downtime was observed", "no se observó inactividad"))
         }
@@ -92,20 +129,29 @@ impl Incident {
             || matches!(&self.trigger, Trigger::NodeLost { nodes, .. } if nodes.contains(node))
     }
 
-    /// The services that do not work now.
-    fn present_impact(&self) -> Option<Text> {
-        if self.waits.contains(&Wait::Quorum) {
-            return Some(text!("services may be down", "los servicios pueden estar caídos"));
-        }
+    /// The services that do not work now, whether or not their downtime is being measured.
+    fn verdicts(&self) -> impl Iterator<Item = (&str, Verdict)> {
+        let troubled =
+            self.problems.iter().filter(|it| it.level > Level::Degraded && it.reason != Reason::Unmonitored);
+        let idle = troubled
+            .filter_map(|it| it.resource.as_deref())
+            .filter(|id| self.places.get(*id).is_some_and(|it| it.verdict() != Verdict::Serving));
 
-        let unavailable: BTreeSet<&str> = self.unavailable().collect();
-        let (failing, down): (Vec<_>, Vec<_>) =
-            unavailable.into_iter().partition(|id| self.places.get(*id).is_some_and(|it| it.is_kept));
-        if !down.is_empty() {
-            return Some(self.present_outage(down));
-        }
+        self.unavailable().chain(idle).map(|id| {
+            let place = self.places.get(id);
+            // An address that is in place serves nobody while the service behind it is down.
+            let verdict = place.map(|it| self.verdict(it)).filter(|it| *it != Verdict::Serving);
+            (id, verdict.unwrap_or(Verdict::Down))
+        })
+    }
 
-        (!failing.is_empty()).then(|| failing_everywhere(&Text::list(&failing)))
+    /// A partition without quorum, or a lost node that could not be fenced, may have started what is stopped here.
+    pub(super) fn verdict(&self, place: &Place) -> Verdict {
+        match place.verdict() {
+            Verdict::Down | Verdict::Unconfirmed if self.waits.contains(&Wait::Quorum) => Verdict::NotKnown,
+            Verdict::Down if self.may_be_split() => Verdict::NotKnown,
+            verdict => verdict,
+        }
     }
 
     /// Whether a present problem matters more than a downtime that has ended.
@@ -117,27 +163,8 @@ impl Incident {
         })
     }
 
-    /// A service that is not confirmed stopped may still be serving its clients.
-    fn present_outage(&self, unavailable: Vec<&str>) -> Text {
-        let may_work = |id: &&str| {
-            self.may_be_split()
-                || self.places.get(*id).is_some_and(|it| it.may_run_elsewhere || it.may_run_on.is_some())
-        };
-        let (doubtful_ids, down_ids): (Vec<_>, Vec<_>) = unavailable.into_iter().partition(may_work);
-
-        let names = self.with_verb(&down_ids, "is", "are");
-        let down = text!("{names} down", "{names:#} sin servicio");
-        let names = self.with_verb(&doubtful_ids, "may", "may");
-        let doubtful = text!("{names} be down", "{names:#} quizá sin servicio");
-        match (&down_ids[..], &doubtful_ids[..]) {
-            (_, []) => down,
-            ([], _) => doubtful,
-            _ => text!("{down}, and {doubtful}", "{down:#}, y {doubtful:#}"),
-        }
-    }
-
     /// A lost node that could not be fenced may still serve clients.
-    pub(super) fn may_be_split(&self) -> bool {
+    fn may_be_split(&self) -> bool {
         self.is_open()
             && matches!(self.trigger, Trigger::NodeLost { .. })
             && self.fencing.iter().any(|it| it.fenced_by.is_none() && it.last_failure.is_some())

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use base::{Text, text};
 
 use super::brief::NAMED_MAX;
-use super::{Incident, Place, Wait};
-use crate::health::Reason;
+use super::{Incident, Place, Verdict};
+use crate::health::{Reason, not_known};
 
 /// Earlier variants matter more.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,20 +72,16 @@ impl Incident {
             };
         }
 
-        if !place.nodes.is_empty() {
-            Whereabouts::Running { nodes: &place.nodes }
-        } else if let Some(incident) = place.separate_outage.as_deref().filter(|_| !self.is_open()) {
-            Whereabouts::SeparateOutage { incident }
-        } else if place.is_kept {
-            Whereabouts::Kept
-        } else if self.waits.contains(&Wait::Quorum) || place.may_run_elsewhere {
-            Whereabouts::OutOfSight
-        } else if let Some(node) = &place.may_run_on {
-            Whereabouts::Unconfirmed { node }
-        } else if self.may_be_split() {
-            Whereabouts::OutOfSight
-        } else {
-            Whereabouts::Down
+        let separate_outage = place.separate_outage.as_deref().filter(|_| !self.is_open());
+        match (self.verdict(place), separate_outage) {
+            (Verdict::Serving, _) => Whereabouts::Running { nodes: &place.nodes },
+            (_, Some(incident)) => Whereabouts::SeparateOutage { incident },
+            (Verdict::Unverified, _) => Whereabouts::Kept,
+            (Verdict::NotKnown, _) => Whereabouts::OutOfSight,
+            (Verdict::Unconfirmed, _) => {
+                Whereabouts::Unconfirmed { node: place.may_run_on.as_deref().unwrap_or_default() }
+            }
+            (Verdict::Down, _) => Whereabouts::Down,
         }
     }
 
@@ -97,15 +93,13 @@ impl Incident {
             Whereabouts::Running { .. } => ("runs", "run"),
             _ => ("is", "are"),
         };
-        let names = self.with_verb(names, singular, plural);
+        let (ids, names) = (names, self.with_verb(names, singular, plural));
 
         match whereabouts {
             Whereabouts::Down => {
                 text!("{names} not in service on any node", "{names:#} sin servicio en ningún nodo")
             }
-            Whereabouts::OutOfSight => {
-                text!("{names} not in service in this partition", "{names:#} sin servicio en esta partición")
-            }
+            Whereabouts::OutOfSight => not_known(&Text::list(ids)),
             Whereabouts::Unconfirmed { node } => {
                 text!("{names} still be running on {node}", "{names:#} quizá aún en ejecución en {node}")
             }

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 pub use brief::{Brief, name_services};
-pub use impact::failing_everywhere;
+pub use impact::{describe_outage, present_outage};
 pub use timeline::locate;
 
 use crate::decision::Action;
@@ -121,6 +121,36 @@ pub struct Place {
     /// The id of the group of which it is a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
+}
+
+/// Whether a service serves its clients, as far as the observer can tell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    Serving,
+    Down,
+    /// It is not confirmed stopped on its node.
+    Unconfirmed,
+    /// The observer has no contact with the nodes that may run it.
+    NotKnown,
+    /// The address is in place, but its check fails on all nodes.
+    Unverified,
+}
+
+impl Place {
+    #[must_use]
+    pub fn verdict(&self) -> Verdict {
+        if !self.nodes.is_empty() {
+            Verdict::Serving
+        } else if self.may_run_elsewhere {
+            Verdict::NotKnown
+        } else if self.is_kept {
+            Verdict::Unverified
+        } else if self.may_run_on.is_some() {
+            Verdict::Unconfirmed
+        } else {
+            Verdict::Down
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -44,6 +44,14 @@ impl Due {
         std::iter::once(&self.row).chain(&self.merged).map(|row| &row.incident)
     }
 
+    /// A critical alert names all that is down, whichever incident it is about.
+    #[must_use]
+    pub fn subject(&self, cluster: &str, now_ms: i64) -> String {
+        let word = if self.severity > Severity::Info { self.severity.name() } else { "resolved" };
+        let outage = self.status.outage.as_deref().filter(|_| self.severity == Severity::Critical);
+        self.row.incident.subject(&format!("{} {cluster}", word.to_uppercase()), outage, now_ms)
+    }
+
     /// The record of its successful delivery.
     #[must_use]
     pub fn attempt(&self) -> Attempt {

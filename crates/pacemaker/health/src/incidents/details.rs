@@ -364,7 +364,7 @@ pub(super) fn summarise(incident: &mut Incident, health: &Health) {
     for problem in &incident.problems {
         let node = problem.node.clone().unwrap_or_default();
         match (&problem.reason, problem.resource.clone()) {
-            (Reason::NoQuorum, _) => incident.waits.push(Wait::Quorum),
+            (Reason::NoQuorum, _) if !health.is_isolated => incident.waits.push(Wait::Quorum),
             (Reason::NodeUnclean, _) => incident.waits.push(Wait::Fencing { node }),
             (Reason::NodeOffline, _) => incident.absent_nodes.push(node),
             (Reason::Unconfirmed, Some(resource))

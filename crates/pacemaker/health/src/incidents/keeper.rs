@@ -1,8 +1,11 @@
 //! Opens, updates and ends the rows of the table. One node of each partition does so.
 //!
-//! A row has claims, and ends when the health has had no problem for any of them for a moment. A failure that was recovered
-//! between two assessments of the health makes a claim too. Once a row has been sent as a warning, it takes no critical claim,
-//! so an outage is always a new alert. The second copy of a service in a split is the exception.
+//! An incident is a period. Whatever appears belongs to the newest row that has not settled, and otherwise opens a new one. An
+//! outage also opens a new one once the row has been sent, unless it follows from that row's recovery, so that an acknowledged
+//! alert cannot swallow it.
+//!
+//! A row's claims are the keys of what has appeared in it. They only tell when it ends: when the health has had no problem for
+//! any of them for a moment. A failure that was recovered between two assessments of the health makes a claim too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +13,7 @@ use base::FenceAction;
 use event_log::decision::{Decision, Occasion, Verb};
 use event_log::history::{Interval, Outage};
 use event_log::incident::table::{Claim, Row, Subject};
-use event_log::incident::{Failure, Severity, State, Trigger};
+use event_log::incident::{Failure, Severity, State, Trigger, Wait};
 use event_log::{Entry, Event};
 
 use super::details::{self, Details};
@@ -21,10 +24,8 @@ use crate::{Health, Level, Origin, Problem, Reason};
 
 /// Faults that appear within this time are one incident. It ends before the first message is due.
 const TOGETHER_MS: i64 = 1_500;
-/// For how long a claim outlasts its problem. A repeat within that time is the same incident.
+/// For how long a claim outlasts its problem, and for how long nothing may change until a row has settled.
 const QUIET_MS: i64 = 2_000;
-/// A recovery that has made no progress for this long causes no further outages outside its group.
-const STUCK_MS: i64 = 15_000;
 /// Beyond this many outages in a row, further ones are added to the last of their resource.
 const OUTAGES_MAX: usize = 200;
 
@@ -51,6 +52,8 @@ pub(super) struct Keeper {
     drain: Drain,
     /// Since when the claims of each row have had no problem.
     quiet_since_ms: BTreeMap<(String, Claim), i64>,
+    /// The rows that have not settled, by id, with the time since which nothing has changed in them.
+    unsettled: BTreeMap<String, Option<i64>>,
     /// The row that has just been opened, and when.
     newest: Option<(String, i64)>,
     /// Since when this partition has had no quorum.
@@ -76,7 +79,10 @@ impl Keeper {
         self.details.shift(by_ms);
         self.drain.last_seen_ms = self.drain.last_seen_ms.map(|ms| ms.saturating_add(by_ms));
         self.quorum_lost_ms = self.quorum_lost_ms.map(|ms| ms.saturating_add(by_ms));
-        for time in self.quiet_since_ms.values_mut().chain(self.newest.as_mut().map(|(_, at_ms)| at_ms)) {
+        let calm = self.unsettled.values_mut().flatten();
+        for time in
+            self.quiet_since_ms.values_mut().chain(calm).chain(self.newest.as_mut().map(|(_, at_ms)| at_ms))
+        {
             *time = time.saturating_add(by_ms);
         }
     }
@@ -91,7 +97,6 @@ impl Keeper {
             for outage in rows.iter().flat_map(|row| &row.incident.outages).filter(|it| it.is_ongoing()) {
                 self.outages.resume(outage);
             }
-            quorum::presume_outages(rows, health, &mut self.outages);
             self.outages.update(health, &step.events, now_ms);
             self.quorum_lost_ms = None;
         } else {
@@ -109,11 +114,11 @@ impl Keeper {
         for entry in &events {
             if let Event::Decided(decision) = &entry.event {
                 self.claim_overdue_failover(rows, decision, &mut step);
-                self.claim_recovery(rows, decision, &mut step);
+                self.claim_duplicates(rows, decision, &mut step);
                 self.claim_failed_probe(rows, decision, &mut step);
             }
         }
-        self.claim_side_effects(rows, health, now_ms);
+        self.claim_side_effects(rows, health);
         details::share_failed_fencing(rows);
 
         let claimed: BTreeSet<Claim> = rows.iter().flat_map(|row| row.claims.clone()).collect();
@@ -130,12 +135,32 @@ impl Keeper {
             }
             self.review(row, &findings, health, &claimed, now_ms);
         }
+        self.note_settled(rows, health, now_ms);
         self.link_concurrent_outage(rows);
         self.details.forget_completed(health);
         self.details.forget_returned(&events);
         self.quiet_since_ms.retain(|(id, claim), _| {
             rows.iter().any(|row| row.incident.id == *id && row.claims.contains(claim))
         });
+    }
+
+    /// A row has settled once its recovery has ended, and none of its claims has come or gone for a moment.
+    fn note_settled(&mut self, rows: &[Row], health: &Health, now_ms: i64) {
+        let before = std::mem::take(&mut self.unsettled);
+        for row in rows.iter().filter(|row| row.incident.is_open()) {
+            let id = &row.incident.id;
+            let has_quiet_claim =
+                row.claims.iter().any(|it| self.quiet_since_ms.contains_key(&(id.clone(), it.clone())));
+            // The operations of a recovery may be those of other resources, such as the stops of its dependents.
+            let goes_on = before.contains_key(id) && health.is_busy;
+            if self.is_newest(row) || has_quiet_claim || goes_on || is_recovering(row, health) {
+                self.unsettled.insert(id.clone(), None);
+            } else if let Some(calm_ms) = before.get(id).map(|it| it.unwrap_or(now_ms))
+                && now_ms.saturating_sub(calm_ms) < QUIET_MS
+            {
+                self.unsettled.insert(id.clone(), Some(calm_ms));
+            }
+        }
     }
 
     /// An outage during a warning has its own row. The warning refers to it, so that its own downtime does not pass for the total.
@@ -233,7 +258,7 @@ impl Keeper {
             }
 
             for claim in claims {
-                if !self.join(rows, &claim, step.health) {
+                if !self.join(rows, &claim, is_fencing) {
                     self.open(rows, claim, None, entry.at_ms, step);
                     opener = self.details.trigger_of(&entry.event);
                     if let Some(id) = step.loss_id.take_if(|_| is_loss(entry)) {
@@ -308,13 +333,15 @@ impl Keeper {
             }
         }
 
+        // The state of a service becomes unknown because of its node or its partition.
+        let is_consequence = |it: &Judged<'_>| it.problem.reason == Reason::Unconfirmed;
         for finding in findings.iter().filter(|it| it.is_due) {
-            if !self.join(rows, &finding.claim, step.health) && !step.is_booting {
+            if !self.join(rows, &finding.claim, is_consequence(finding)) && !step.is_booting {
                 self.open(rows, finding.claim.clone(), Some(finding.problem), finding.since_ms, step);
             }
         }
         for finding in findings.iter().filter(|it| it.is_fault && !it.is_due) {
-            self.join(rows, &finding.claim, step.health);
+            self.join(rows, &finding.claim, is_consequence(finding));
         }
     }
 
@@ -328,14 +355,14 @@ impl Keeper {
         for check in decision.problems.iter().filter(|it| it.is_failed_check()) {
             let claim = Claim::of(check);
             let is_outage = interrupted.contains(&claim) && !grace::is_excused(step.health, &claim.subject);
-            if is_outage && !self.join(rows, &claim, step.health) {
+            if is_outage && !self.join(rows, &claim, false) {
                 self.open(rows, claim, Some(check), step.now_ms, step);
             }
         }
     }
 
-    /// Adds what a recovery has found running twice, and what else it restarts, to the incident.
-    fn claim_recovery(&mut self, rows: &mut Vec<Row>, decision: &Decision, step: &mut Step<'_>) {
+    /// Adds what a recovery has found running twice to the incident.
+    fn claim_duplicates(&mut self, rows: &mut Vec<Row>, decision: &Decision, step: &mut Step<'_>) {
         let helpers = &step.health.helpers;
         let is_helper = |it: &Problem| it.resource.as_ref().is_some_and(|id| helpers.contains(id));
         for problem in decision.problems.iter().filter(|it| !is_helper(it)) {
@@ -360,16 +387,6 @@ impl Keeper {
                 row.claims.push(claim);
             }
         }
-
-        if decision.occasion == Occasion::Failure {
-            let mut claims = self.interrupted(decision, step.health);
-            claims.retain(|claim| !rows.iter().any(|row| row.claims.contains(claim)));
-            if let Some(row) =
-                rows.iter_mut().rfind(|row| self.may_worsen(row) && details::acts_on(row, decision))
-            {
-                row.claims.extend(claims);
-            }
-        }
     }
 
     /// After a probe has failed with an error, the resource may be active twice, so the scheduler also stops its working instance.
@@ -387,7 +404,7 @@ impl Keeper {
 
         let index = rows.len();
         for claim in self.interrupted(decision, step.health) {
-            if !grace::is_excused(step.health, &claim.subject) && !self.join(rows, &claim, step.health) {
+            if !grace::is_excused(step.health, &claim.subject) && !self.join(rows, &claim, false) {
                 self.open(rows, claim, None, probe.at_ms, step);
             }
         }
@@ -400,12 +417,7 @@ impl Keeper {
     }
 
     /// Adds the outages that follow from a recovery, in whichever transition they occur.
-    fn claim_side_effects(&self, rows: &mut [Row], health: &Health, now_ms: i64) {
-        let owner = |id: &str| health.primitives.get(id).map(|it| &it.owner);
-        let is_progressing = |id: &str| {
-            health.primitives.get(id).is_some_and(|it| it.is_changing || !it.place.nodes.is_empty())
-        };
-
+    fn claim_side_effects(&self, rows: &mut [Row], health: &Health) {
         for outage in self.outages.interruptions() {
             let claim = outage_claim(&outage.resource);
             if grace::is_excused(health, &claim.subject) || rows.iter().any(|row| row.claims.contains(&claim))
@@ -413,20 +425,18 @@ impl Keeper {
                 continue;
             }
 
-            let is_cause = |row: &Row, it: &Claim| {
-                let Subject::Resource(id) = &it.subject else { return false };
-                let is_recent = now_ms.saturating_sub(row.incident.updated_ms) < STUCK_MS;
-                (it.severity == Severity::Critical || self.is_newest(row))
-                    && may_follow(outage, id, health)
-                    && (is_recent || is_progressing(id) || owner(id) == owner(&outage.resource))
-            };
-            if let Some(row) = rows
-                .iter_mut()
-                .rfind(|row| self.may_worsen(row) && row.claims.iter().any(|it| is_cause(row, it)))
-            {
+            let is_cause =
+                |it: &Claim| matches!(&it.subject, Subject::Resource(id) if may_follow(outage, id, health));
+            let fits =
+                |row: &Row| self.is_unsettled(row) && self.may_worsen(row) && row.claims.iter().any(is_cause);
+            if let Some(row) = rows.iter_mut().rfind(|row| fits(row)) {
                 row.claims.push(claim);
             }
         }
+    }
+
+    fn is_unsettled(&self, row: &Row) -> bool {
+        self.is_newest(row) || self.unsettled.contains_key(&row.incident.id)
     }
 
     fn may_worsen(&self, row: &Row) -> bool {
@@ -436,45 +446,18 @@ impl Keeper {
     }
 
     /// Gives a claim to the open row that it belongs to. Returns whether there is one.
-    fn join(&mut self, rows: &mut [Row], claim: &Claim, health: &Health) -> bool {
+    fn join(&mut self, rows: &mut [Row], claim: &Claim, is_consequence: bool) -> bool {
         if let Some(row) = rows.iter().find(|row| row.claims.contains(claim)) {
             self.quiet_since_ms.remove(&(row.incident.id.clone(), claim.clone()));
             return true;
         }
 
-        let fits = |row: &Row| claim.severity == Severity::Warning || self.may_worsen(row);
-        let related = rows.iter().rposition(|row| fits(row) && self.is_related(row, &claim.subject, health));
-        let Some(index) = related.or_else(|| rows.iter().position(|row| self.is_newest(row))) else {
-            return false;
-        };
-        rows[index].claims.push(claim.clone());
+        let takes_outage = |row: &Row| self.may_worsen(row) && (is_consequence || !row.was_sent());
+        let fits =
+            |row: &Row| self.is_unsettled(row) && (claim.severity == Severity::Warning || takes_outage(row));
+        let Some(row) = rows.iter_mut().rfind(|row| fits(row)) else { return false };
+        row.claims.push(claim.clone());
         true
-    }
-
-    /// Whether the row has another part of the same service, or the cause of the subject's trouble.
-    fn is_related(&self, row: &Row, subject: &Subject, health: &Health) -> bool {
-        let lacks_quorum = row.claims.contains(&Claim::new(Subject::Quorum, Severity::Critical));
-        match subject {
-            Subject::Resource(id) => {
-                let owner = |id: &str| health.primitives.get(id).map(|it| &it.owner);
-                let is_sibling =
-                    |it: &Claim| matches!(&it.subject, Subject::Resource(other) if owner(other) == owner(id));
-                lacks_quorum
-                    || self.outages.of(id).any(|it| row.has(&Subject::Node(it.from_node.clone())))
-                    || row.claims.iter().any(is_sibling)
-            }
-            Subject::Node(node) => {
-                // A row that has failed to fence a node and no longer claims it has seen it return, so this is another loss.
-                let is_missing =
-                    health.problems.iter().any(|it| it.is_missing_node() && it.node.as_ref() == Some(node));
-                let mut unfinished =
-                    row.incident.fencing.iter().filter(|it| it.node == *node && it.fenced_by.is_none());
-                let awaits_fencing = unfinished.any(|it| it.failed_attempts == 0 || !is_missing);
-                awaits_fencing || row.has(&Subject::Resource(node.clone()))
-            }
-            Subject::Fencing => row.incident.fencing.iter().any(|it| it.fenced_by.is_none()),
-            other => row.has(other),
-        }
     }
 
     fn open(
@@ -639,6 +622,18 @@ impl Keeper {
 /// Whether this node has just lost contact with another.
 pub(super) fn is_loss(entry: &Entry) -> bool {
     !entry.is_late && matches!(entry.event, Event::Lost { .. } | Event::Stalled { .. })
+}
+
+/// Whether the cluster is about to start a service of the row, or waits for a fencing or for quorum to do so.
+fn is_recovering(row: &Row, health: &Health) -> bool {
+    let is_starting = |claim: &Claim| match &claim.subject {
+        Subject::Resource(id) if claim.severity == Severity::Critical => {
+            health.primitives.get(id).is_some_and(|it| it.is_changing)
+        }
+        _ => false,
+    };
+    row.claims.iter().any(is_starting)
+        || row.incident.waits.iter().any(|it| matches!(it, Wait::Fencing { .. } | Wait::Quorum))
 }
 
 fn has_interrupted(row: &Row, resource: &str) -> bool {

@@ -20,7 +20,7 @@ use std::collections::{BTreeSet, VecDeque};
 use event_log::health::Report;
 use event_log::history::Interval;
 use event_log::incident::table::{Row, Table};
-use event_log::incident::{Incident, Trigger};
+use event_log::incident::{Incident, Trigger, Wait};
 use event_log::notification::{Attempt, Due, Outbox, Status, Target, Turn};
 use event_log::{Entry, Event};
 use grace::Timer;
@@ -42,6 +42,8 @@ pub const TABLE_FILE: &str = "story.incidents.json";
 
 /// How long the tables take to be merged after a node has joined.
 const MERGING_MS: u64 = 1_000;
+/// How long the election of a DC and its first assessment may take after that.
+const REASSESSMENT_MS: u64 = 5_000;
 /// A DC that has not offered its table for this long keeps none.
 const SILENT_DC_MS: u64 = 5_000;
 /// The tables are compared this often, in case a message was dropped.
@@ -622,8 +624,13 @@ impl Incidents {
         };
         self.events.retain(|entry| !(entry.is_late && entry.id.as_ref().is_none_or(is_recorded)));
 
+        // The first result of a link check tells whether another host has kept serving the addresses.
+        let awaits_checks = health.helpers.iter().any(|id| health.is_unsettled(id));
+        self.was_interrupted &= !health.is_isolated;
+
         // Without quorum, or beside a node that keeps no table, the cluster may have been running all along.
         let was_interrupted = health.has_quorum()
+            && !awaits_checks
             && std::mem::take(&mut self.was_interrupted)
             && self.roles.partition.members.is_subset(&self.roles.peers);
 
@@ -693,6 +700,11 @@ impl Incidents {
         let mut rows: Vec<&Row> = self.table.rows.iter().collect();
         let mistaken = cut_off(&self.table, self.now.wall_ms);
         rows.retain(|row| mistaken.iter().all(|it| it.incident.id != row.incident.id));
+        // The network that has brought a node back has often brought the recipient back too, and a retry must not tell it
+        // of a lack of quorum that has just ended.
+        if now_ms < self.roles.joined_ms + REASSESSMENT_MS {
+            rows.retain(|row| !row.incident.waits.contains(&Wait::Quorum));
+        }
 
         for recipient in self.recipients.iter_mut().filter(|it| it.sending.is_none()) {
             if let Some(due) = recipient.outbox.next(&recipient.target, &rows, turn, now_ms) {

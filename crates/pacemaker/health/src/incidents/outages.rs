@@ -27,9 +27,8 @@ enum Evidence {
     #[default]
     Certain,
     /// It may have kept running on its node, which was lost or is being probed again.
+    #[serde(alias = "no-quorum")]
     Presumed,
-    /// It may have been running anywhere in another partition.
-    NoQuorum,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,14 +86,6 @@ impl Outages {
         outages.shift(behind_ms);
         outages.restored_ms = Some(now_ms);
         outages
-    }
-
-    /// Counts a service as down since quorum was lost, unless this keeper has been observing it or finds it running.
-    pub fn presume(&mut self, health: &Health, id: &str, since_ms: i64) {
-        if !self.services.contains_key(id) && health.primitives.get(id).is_some_and(|it| it.is_service) {
-            self.services.insert(id.into(), Service::default());
-            self.begin(health, id, "", since_ms, Evidence::NoQuorum);
-        }
     }
 
     /// Continues an outage that another keeper has recorded.
@@ -189,10 +180,11 @@ impl Outages {
         };
         service.outage.take_if(|outage| nodes.iter().any(|node| has_brought_it(node, outage)));
 
+        if let Some(outage) = &mut service.outage {
+            outage.is_unobserved |= is_out_of_sight(health, id);
+        }
+
         match (nodes.first(), trouble) {
-            (Some(_), _) if service.outage.is_some() && service.evidence == Evidence::NoQuorum => {
-                service.outage = None
-            }
             (Some(node), _) => {
                 if let Some(outage) = service
                     .outage
@@ -221,7 +213,7 @@ impl Outages {
         }
     }
 
-    /// Marks an outage for which the only evidence is a check that fails on all nodes, or on a node that is cut off.
+    /// Marks an outage for which the only evidence is a check that fails on all nodes.
     fn note_kept_address(&mut self, health: &Health, id: &str) {
         let Some(Service { outage: Some(outage), is_confirmed, .. }) = self.services.get_mut(id) else {
             return;
@@ -233,7 +225,6 @@ impl Outages {
 
         let is_kept = health.primitives.get(id).is_some_and(|it| it.place.is_kept);
         outage.is_address_kept = (outage.is_address_kept || is_kept) && !*is_confirmed;
-        outage.is_unobserved |= health.primitives.get(id).is_some_and(|it| it.place.may_run_elsewhere);
     }
 
     fn replay(&mut self, health: &Health, entry: &Entry) {
@@ -408,7 +399,7 @@ impl Outages {
             to_node: None,
             time: Interval { from_ms: at_ms.max(service.up_since_ms), to_ms: OPEN },
             is_promotion: is_promotable(health, id),
-            is_unobserved: false,
+            is_unobserved: is_out_of_sight(health, id),
             undetected_ms: 0,
             is_address_kept: false,
         });
@@ -442,6 +433,11 @@ impl Outages {
 fn lacks_instance(health: &Health, clone: &str, node: &String) -> bool {
     health.services.get(clone) > Some(&Level::Ok)
         && health.primitives.get(clone).is_some_and(|it| !it.place.nodes.contains(node))
+}
+
+/// A node without contact measures no downtime.
+fn is_out_of_sight(health: &Health, id: &str) -> bool {
+    health.primitives.get(id).is_some_and(|it| it.place.may_run_elsewhere)
 }
 
 fn is_promotable(health: &Health, id: &str) -> bool {

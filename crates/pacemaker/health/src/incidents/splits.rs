@@ -4,11 +4,12 @@
 //! therefore has one alert, which one message resolves. When the sides meet, their rows with that id are united.
 //! A side that was cut off and could tell nobody has its other rows ended.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use event_log::history::Outage;
-use event_log::incident::table::{Row, Subject, Table};
-use event_log::incident::{Incident, State, Trigger};
+use event_log::incident::table::{Claim, Row, Subject, Table};
+use event_log::incident::{Incident, Severity, State, Trigger};
 
 use crate::{Level, Problem, Reason};
 
@@ -126,7 +127,17 @@ fn is_cut_off(row: &Row, table: &Table) -> bool {
     })
 }
 
-/// Those rows and the later ones of their observers, ended without a message.
+/// Whether a row that nobody has been told of repeats that of another side, as when a switch has separated all nodes.
+fn is_repeat(row: &Row, table: &Table) -> bool {
+    let lacked_quorum = |it: &Row| it.claims.contains(&Claim::new(Subject::Quorum, Severity::Critical));
+    let rank = |it: &Row| (it.was_sent(), Reverse((it.sequence, it.incident.id.clone())));
+    let is_preferred = |other: &Row| {
+        lacked_quorum(other) && other.incident.observer != row.incident.observer && rank(other) > rank(row)
+    };
+    lacked_quorum(row) && table.rows.iter().any(is_preferred)
+}
+
+/// Such rows, and the later ones of an observer that was cut off, ended without a message.
 pub(super) fn cut_off(table: &Table, now_ms: i64) -> Vec<Row> {
     let mut observers = Vec::new();
     let mut rows = Vec::new();
@@ -134,6 +145,10 @@ pub(super) fn cut_off(table: &Table, now_ms: i64) -> Vec<Row> {
         if observers.contains(&&row.incident.observer) || is_cut_off(row, table) {
             observers.push(&row.incident.observer);
             rows.push(dismissed(row, now_ms));
+        } else if is_repeat(row, table) {
+            let mut repeat = Row { claims: Vec::new(), ..row.clone() };
+            repeat.incident.end(State::Unobserved, now_ms);
+            rows.push(repeat);
         }
     }
     rows

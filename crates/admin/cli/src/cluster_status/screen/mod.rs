@@ -7,7 +7,7 @@ use base::Role;
 use event_log::diagnosis::{Form, Line};
 use event_log::history::duration;
 use event_log::incident::Incident;
-use snapshot::health::{Failover, Level, Problem, Reason};
+use snapshot::health::{Failover, Level, Problem, Reason, Verdict};
 use snapshot::{CheckState, Node, NodeState, Resource, Severity, Snapshot, State, Topic};
 
 use super::table::{Cell, Page, Style};
@@ -141,6 +141,7 @@ fn names(nodes: &[String]) -> Cell {
 
 fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
     let primitive = snapshot.health.primitives.get(&service.id);
+    let verdict = primitive.map(|it| it.place.verdict());
     let addresses = snapshot.addresses_of(service);
     let has_role = |role| service.places.iter().any(|it| it.role == role);
     let is_promoted = has_role(Role::Promoted);
@@ -158,8 +159,9 @@ fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
         (State::Failed, _) => (Style::Red, "failed"),
         (State::Blocked, _) => (Style::Red, "blocked"),
         (State::Unknown, _) => (Style::Red, "unknown"),
-        _ if primitive.is_some_and(|it| it.place.may_run_elsewhere) => (Style::Red, "unknown"),
-        _ if primitive.is_some_and(|it| it.place.is_kept) => (Style::Red, "unverified"),
+        (_, Some(Level::Degraded)) if verdict == Some(Verdict::NotKnown) => (Style::Yellow, "elsewhere"),
+        _ if verdict == Some(Verdict::NotKnown) => (Style::Red, "unknown"),
+        _ if verdict == Some(Verdict::Unverified) => (Style::Red, "unverified"),
         _ if snapshot.health.problems_of(&service.id).any(is_duplicate) => (Style::Red, "duplicate"),
         (State::Stopped, _) | (_, Some(Level::Down)) => (Style::Red, "down"),
         _ if !service.is_managed => (Style::Yellow, "unmanaged"),
@@ -219,9 +221,8 @@ fn worst_check(node: &Node, now_ms: i64) -> Cell {
         CheckState::Failing => Style::Red,
     };
 
-    // The failure of a program already begins with its path.
-    let label = format!("{}: ", worst.target);
-    let mut text = format!("{label}{}", worst.result.english.trim_start_matches(&label));
+    let label = if worst.is_failing_program { String::new() } else { format!("{}: ", worst.target) };
+    let mut text = label + &worst.result.english;
     if let Some(since_ms) = worst.failing_since_ms {
         text += &format!(" (for {})", age(since_ms.cast_signed(), now_ms));
     }

@@ -206,7 +206,7 @@ fn the_subject_of_a_lost_quorum_names_it_and_the_nodes() {
     let trigger = Trigger::NodeLost { nodes: vec!["nodo2".into(), "nodo3".into()], quorum_lost: true };
     let mut incident = Incident::new("i".into(), 0, trigger);
     incident.waits.push(event_log::incident::Wait::Quorum);
-    let subject = incident.subject("CRITICAL shop", 0);
+    let subject = incident.subject("CRITICAL shop", None, 0);
     assert!(subject.contains("quorum") && subject.contains("nodo2, nodo3"), "{subject}");
 }
 
@@ -219,7 +219,7 @@ fn a_node_that_is_cut_off_does_not_claim_an_outage() {
     assert_eq!(dc.wait(30), [Critical]);
 
     let news = dc.last_news();
-    assert!(news.starts_with("a may be down") && news.contains("in this partition"), "{news}");
+    assert!(news.starts_with("a may be down") && news.contains("not known from here"), "{news}");
 
     assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
     assert!(dc.last_news().starts_with("the downtime is unknown"), "{}", dc.last_news());
@@ -235,7 +235,7 @@ fn a_lost_node_that_cannot_be_fenced_may_still_serve() {
     assert_eq!(dc.run(&pair(["", "offline"]), 30), [Critical]);
 
     let news = dc.last_news();
-    assert!(news.starts_with("a may be down") && news.contains("in this partition"), "{news}");
+    assert!(news.starts_with("a may be down") && news.contains("not known from here"), "{news}");
 }
 
 #[test]

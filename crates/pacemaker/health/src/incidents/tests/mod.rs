@@ -2,6 +2,7 @@ mod causes;
 mod merging;
 mod observations;
 mod paging;
+mod periods;
 mod repeats;
 mod silences;
 
@@ -22,6 +23,10 @@ fn pair(nodes: [&str; 2]) -> String {
 
 fn down() -> String {
     cib(&primitive("a", ""), &(ban("n1") + &ban("n2")), ["", ""])
+}
+
+fn without_quorum() -> String {
+    pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'")
 }
 
 /// A DC and the messages that it has sent.
@@ -140,7 +145,7 @@ fn an_outage_during_a_warning_has_its_own_key_and_only_it_reaches_a_pager() {
     assert_eq!(story.each_ref().map(|cib| dc.run(cib, 30)), [[Warning], [Critical], [Info], [Info]]);
     let keys: Vec<_> = dc.sent.iter().map(|due| &due.row.incident.id).collect();
     assert!(keys[0] != keys[1] && keys[0] == keys[3] && keys[1] == keys[2]);
-    assert!(dc.last_news().starts_with("there was no further downtime"));
+    assert!(dc.last_news().starts_with("this fault has ended"));
     let shown = dc.incidents.table().current(dc.now.wall_ms).incidents();
     assert!(
         shown.iter().any(|it| it.id == *keys[1]),
@@ -253,7 +258,7 @@ fn a_lost_node_in_maintenance_is_the_trigger_of_the_outage_that_it_causes() {
 fn a_power_loss_of_all_nodes_is_sent_once_they_have_quorum_again() {
     let mut dc = Dc::new(Options::default());
     dc.start(Stored { was_interrupted: true, ..Stored::default() });
-    assert_eq!(dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 10), []);
+    assert_eq!(dc.run(&without_quorum(), 10), []);
     assert_eq!(dc.run(&down(), 1), []);
     assert_eq!(dc.run(&pair(HEALTHY), 30), [Info]);
 
@@ -316,20 +321,20 @@ fn a_new_keeper_does_not_take_a_restarted_instance_for_the_only_one() {
 }
 
 #[test]
-fn the_time_without_quorum_is_downtime_unless_the_service_is_found_running() {
-    for (is_started, expected) in [(true, "a was down for up to 40 s"), (false, "the downtime is unknown")] {
+fn a_partition_without_quorum_measures_no_downtime() {
+    for is_started in [true, false] {
         let mut dc = Dc::new(Options::default());
         dc.note(loss_of_holder());
         dc.note(Entry::new(0, Event::Quorum { has: false }));
-        dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 40);
-        assert!(dc.last_news().contains("a is not in service in this partition"), "{}", dc.last_news());
+        assert_eq!(dc.run(&without_quorum(), 40), [Critical]);
+        assert!(dc.last_news().contains("the state of a is not known from here"), "{}", dc.last_news());
 
         dc.hand_over();
         if is_started {
             dc.note(operation("a", "start", "n1", None));
         }
         assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
-        assert!(dc.last_news().contains(expected), "{}", dc.last_news());
+        assert!(dc.last_news().starts_with("the downtime is unknown"), "{}", dc.last_news());
     }
 }
 

@@ -145,7 +145,7 @@ fn a_subject_omits_a_cause_of_which_little_would_fit() {
     let mut dc = Dc::new(Options::default());
     dc.run(&address([&contested, PASSES]), 15);
     assert_eq!(
-        dc.sent[0].row.incident.subject("WARNING shop", 0),
+        dc.sent[0].row.incident.subject("WARNING shop", None, 0),
         "WARNING shop: the check of a failed on n1"
     );
 }
@@ -168,7 +168,7 @@ fn the_end_of_a_split_says_which_copies_remain() {
         "db is now promoted only on nodo1; app, fs now run only on nodo2"
     );
     assert_eq!(
-        incident.subject("RESOLVED shop", 0),
+        incident.subject("RESOLVED shop", None, 0),
         "RESOLVED shop: app, db, fs were found on several nodes at the same time"
     );
 }

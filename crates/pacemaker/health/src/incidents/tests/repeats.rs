@@ -28,7 +28,7 @@ fn an_alert_follows_its_remedies_and_forgets_a_repaired_fault() {
     dc.hand_over();
     assert_eq!(fail_checks(&mut dc, &["n3"], 20), [Warning]);
     let incident = &dc.sent[2].row.incident;
-    let alert = format!("{} {:?}", incident.subject("WARNING shop", 0), incident.brief(0));
+    let alert = format!("{} {:?}", incident.subject("WARNING shop", None, 0), incident.brief(0));
     assert!(alert.contains("failed on n3") && !alert.contains("n2"), "{alert}");
 
     assert_eq!(fail_checks(&mut dc, &[], 20), [Info]);

@@ -39,6 +39,7 @@ impl Block {
     fn read(block: &diagnosis::Block) -> Block {
         let mut lines = vec![block.title.to_string()];
         lines.extend(block.causes.iter().map(|it| it.text.clone()));
+        lines.extend(block.last_resort.iter().map(diagnosis::Step::line));
         Block { text: lines.join(" | "), steps: block.steps.iter().map(diagnosis::Step::line).collect() }
     }
 }
@@ -49,6 +50,7 @@ pub(super) struct Status {
     pub blocks: Vec<Block>,
     /// Those of them that show a fault, as opposed to a risk.
     faults: Vec<diagnosis::Block>,
+    idle_services: Vec<String>,
     /// Nothing is left to repair, but the failures are too recent for the health to be ok.
     pub is_only_flapping: bool,
 }
@@ -60,7 +62,10 @@ impl Cluster {
         let faults = snapshot.health.blocks_of(|it| it.origin == Origin::Fault || it.is_missing_node());
         let is_only_flapping =
             snapshot.health.problems.iter().all(|it| matches!(it.reason, Reason::Flapping { .. }));
-        Ok(Status { level: snapshot.health.level, blocks, faults, is_only_flapping })
+        let idle =
+            snapshot.health.primitives.iter().filter(|(_, it)| it.is_service && it.place.nodes.is_empty());
+        let idle_services = idle.map(|(id, _)| id.clone()).collect();
+        Ok(Status { level: snapshot.health.level, blocks, faults, idle_services, is_only_flapping })
     }
 
     fn messages(&self) -> impl DoubleEndedIterator<Item = &Due> {
@@ -80,18 +85,22 @@ impl Cluster {
 
     pub(super) fn judge_displays(&self) -> Result<(), String> {
         let last = self.messages().next_back();
-        if let Some(incident) = last.map(|due| &due.row.incident).filter(|it| it.is_open()) {
-            let subject = incident.subject("", incident.updated_ms);
+        if let Some(due) = last.filter(|it| it.row.incident.is_open()) {
+            let incident = &due.row.incident;
+            let subject = due.subject("", incident.updated_ms);
             let text = format!("{subject} | {}", incident.brief(incident.updated_ms).place);
             let head = Block { text, steps: Vec::new() };
             self.judge_blame(&head).map_err(|problem| format!("the last alert {problem}: {head:?}"))?;
         }
 
         let sent = last.map_or(&[][..], |due| &due.status.blocks);
+        let page = last.filter(|it| it.severity == Severity::Critical).map(|it| it.subject("", 0));
         for id in self.live_nodes() {
             let status = self.status(id)?;
-            let verdict =
-                self.judge_status(&status).and_then(|()| judge_agreement(&status, self.worst_alert(), sent));
+            let verdict = self
+                .judge_status(&status)
+                .and_then(|()| judge_agreement(&status, self.worst_alert(), sent))
+                .and_then(|()| page.iter().try_for_each(|subject| judge_subject(&status, subject)));
             verdict.map_err(|problem| format!("the status of {} {problem}: {status:?}", name(id)))?;
         }
         Ok(())
@@ -122,6 +131,14 @@ impl Cluster {
             }
         }
         Ok(())
+    }
+}
+
+/// The subject of a page must name each service that does not serve.
+fn judge_subject(status: &Status, subject: &str) -> Result<(), String> {
+    match status.idle_services.iter().find(|id| !subject.contains(*id)) {
+        Some(id) => Err(format!("has {id} as down, but the subject of the last message is {subject:?}")),
+        None => Ok(()),
     }
 }
 

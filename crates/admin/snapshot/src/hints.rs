@@ -1,0 +1,116 @@
+//! The next step for each kind of problem, unless the scheduler's reason or an agent's failure gives a more precise one.
+
+use base::text;
+use health::{Level, Origin, Problem, Reason};
+use status::Remedy;
+
+use crate::{CheckState, Node, NodeState, Snapshot, State, absences};
+
+pub(crate) fn of(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
+    if let Some(hint) = problem.hint() {
+        return Some(Remedy::Manual(hint));
+    }
+
+    let node = problem.node.as_deref().unwrap_or_default();
+    let is_fault = problem.origin == Origin::Fault;
+    let is_unclean = |it: &Problem| it.reason == Reason::NodeUnclean && it.node == problem.node;
+    let is_unmanaged =
+        |id: &str| snapshot.resource(id).is_some_and(|it| !it.is_managed && !snapshot.is_maintenance);
+    Some(match (&problem.reason, problem.resource.clone()) {
+        // A cleanup would erase the failure for which the node is being fenced.
+        (_, Some(id)) if snapshot.health.problems.iter().any(is_unclean) => Remedy::ExplainResource(id),
+        (Reason::CheckFailed { .. }, _) => of_check(problem, snapshot),
+        (Reason::Flapping { .. }, Some(id)) => Remedy::ShowEvents(id),
+        (Reason::FenceDeviceFailed, Some(id)) => Remedy::RecheckFenceDevice(id),
+        (Reason::NotRunning, Some(id)) if is_unmanaged(&id) => Remedy::ManageResource(id),
+        (_, Some(id)) if is_fault && problem.detail.is_some() && !node.is_empty() => {
+            Remedy::CleanUpResource(id)
+        }
+        (_, Some(_)) if is_in_progress(problem, snapshot) => return None,
+        (_, Some(id)) => Remedy::ExplainResource(id),
+        (Reason::NodeOffline | Reason::PossibleSplit { .. }, _) => Remedy::StartNode(node.into()),
+        (Reason::NodeUnclean, _) if problem.detail.is_some() => Remedy::FenceNode(node.into()),
+        (Reason::NodeUnhealthy, _) => match snapshot.node(node)? {
+            Node { state: NodeState::StandbyOnFail, .. } => Remedy::ShowMembers,
+            Node { has_bad_health: true, .. } => Remedy::ShowHealthAttributes,
+            _ => Remedy::Manual(text!(
+                "check the network between {node} and the hosts that it pings",
+                "revise la red entre {node} y los equipos a los que hace ping"
+            )),
+        },
+        (Reason::LastVote, _) if problem.detail.is_some() => Remedy::ShowQuorumDevice,
+        (Reason::NoQuorum | Reason::LastVote, _) => {
+            absences::restore_votes(snapshot).unwrap_or(Remedy::ShowQuorum)
+        }
+        (Reason::Unreadable, _) => return None,
+        _ => Remedy::ShowMembers,
+    })
+}
+
+/// Whether a service only waits for an operation that is within its timeout.
+pub(crate) fn is_in_progress(problem: &Problem, snapshot: &Snapshot) -> bool {
+    let resource = problem.resource.as_ref().and_then(|id| snapshot.resource(id));
+    problem.origin == Origin::Transition
+        && (problem.detail.is_some() || resource.is_some_and(|it| it.state == State::Starting))
+}
+
+fn lacks_network(node: &Node) -> bool {
+    node.checks.iter().any(|it| it.is_network && it.state == CheckState::Failing)
+}
+
+/// The address of a holder whose checks pass, if the problem is that another host answers for it too.
+pub(crate) fn contested_address<'a>(problem: &Problem, snapshot: &'a Snapshot) -> Option<&'a String> {
+    let place = &snapshot.health.primitives.get(problem.resource.as_ref()?)?.place;
+    let is_warning =
+        problem.level == Level::Degraded && problem.reason == Reason::CheckFailed { since_ms: None };
+    let is_holder = place.nodes.contains(problem.node.as_ref()?);
+    place.address.as_ref().filter(|_| place.is_contested && is_warning && is_holder)
+}
+
+/// The repair, and for an address that is stuck on the failing node also the command that lets it move.
+pub(crate) fn of_check(check: &Problem, snapshot: &Snapshot) -> Remedy {
+    let id = check.resource.as_deref().unwrap_or_default();
+    let node = check.node.as_deref().unwrap_or_default();
+    let mut results = snapshot.node(node).into_iter().flat_map(|it| &it.checks);
+    let is_network = check.reason == (Reason::CheckFailed { since_ms: None })
+        || snapshot.node(node).is_some_and(lacks_network);
+    let repair = if let Some(hook) = results.find_map(|it| it.failed_hook.as_ref()) {
+        text!(
+            "repair the --on-gain command on {node}, then pcs resource refresh {hook}",
+            "repare el comando de --on-gain en {node} y después pcs resource refresh {hook}"
+        )
+    } else if let Some(address) = contested_address(check, snapshot) {
+        text!(
+            "remove {address} from the other host that answers for it; on a removed node, run pcs cluster destroy",
+            "quite {address} del otro equipo que responde por esa dirección; en un nodo eliminado, ejecute pcs cluster destroy"
+        )
+    } else if is_network {
+        text!(
+            "check the network of {node}; relevo vip shows its faults",
+            "revise la red de {node}; relevo vip muestra sus fallos"
+        )
+    } else {
+        text!("repair the service on {node}", "repare el servicio en {node}")
+    };
+    if check.level != Level::Down {
+        return Remedy::Manual(repair);
+    }
+
+    let is_pinned = snapshot.health.problems_of(id).any(|it| it.reason == Reason::Pinned);
+    if is_pinned && snapshot.constraints.iter().any(|it| it.is_left_over && it.concerns(id)) {
+        return Remedy::Manual(text!(
+            "{repair}, or remove the manual move or ban: pcs resource clear {id}",
+            "{repair:#}, o elimine el move o ban: pcs resource clear {id}"
+        ));
+    }
+
+    let is_stuck = snapshot.health.primitives.get(id).is_some_and(|it| !it.is_changing);
+    let standby = snapshot.nodes.iter().find(|it| it.state == NodeState::Standby && it.name != node);
+    if is_stuck && let Some(Node { name, .. }) = standby {
+        return Remedy::Manual(text!(
+            "{repair}, or end the standby of {name}: relevo drain {name} --undo",
+            "{repair:#}, o saque {name} de standby: relevo drain {name} --undo"
+        ));
+    }
+    Remedy::Manual(repair)
+}
