@@ -233,7 +233,10 @@ impl Snapshot {
 
     /// Unless the block has an outage as its title, it has the summary of the first finding.
     fn causes(&self, findings: &[&Finding], is_outage: bool) -> Vec<Observation> {
-        let evidence = findings.iter().flat_map(|it| &it.evidence);
+        // The latest failure is the news, and a subject has room for only one.
+        let mut latest_first = findings.to_vec();
+        latest_first.sort_by_key(|it| it.latest_failure.as_ref().map(|(_, failure)| Reverse(failure.at_s)));
+        let evidence = latest_first.iter().flat_map(|it| &it.evidence);
         let mut causes: Vec<Observation> = evidence.cloned().collect();
 
         for (index, finding) in findings.iter().enumerate() {

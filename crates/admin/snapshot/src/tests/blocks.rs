@@ -111,6 +111,20 @@ fn a_group_is_one_block_with_the_reason_of_each_node() {
 }
 
 #[test]
+fn the_latest_failure_in_a_group_is_its_first_cause() {
+    let group = format!("<group id='shop'>{}</group>", primitives(&["fs", "app"]));
+    let cib = cluster(&group, &[&["fs:no disk", "app:bad config"], &["fs:no disk", "app:bad config"]]);
+    for (id, reason) in [("fs", "no disk"), ("app", "bad config")] {
+        let later =
+            cib.replace(&format!("'{reason}' last-rc-change='2'"), &format!("'{reason}' last-rc-change='9'"));
+        assert_eq!(
+            blocks(&of_text(&later, &Outside::default()))[0][1],
+            format!("start of {id} failed on n2: {reason}")
+        );
+    }
+}
+
+#[test]
 fn unrelated_services_have_their_own_blocks() {
     let cib = cluster(&primitives(&["a", "b"]), &[&["a", "b:expired"], &["b", "a:full"]]);
     let all = blocks(&of_text(&cib, &Outside::default()));
