@@ -115,6 +115,7 @@ impl Keeper {
             if let Event::Decided(decision) = &entry.event {
                 self.claim_overdue_failover(rows, decision, &mut step);
                 self.claim_duplicates(rows, decision, &mut step);
+                self.claim_recovery(rows, decision, health);
                 self.claim_failed_probe(rows, decision, &mut step);
             }
         }
@@ -386,6 +387,21 @@ impl Keeper {
             {
                 row.claims.push(claim);
             }
+        }
+    }
+
+    /// Adds what else the recovery from a failure interrupts, such as an unrelated service that makes room.
+    fn claim_recovery(&self, rows: &mut [Row], decision: &Decision, health: &Health) {
+        if decision.occasion != Occasion::Failure {
+            return;
+        }
+
+        let mut claims = self.interrupted(decision, health);
+        claims.retain(|claim| !rows.iter().any(|row| row.claims.contains(claim)));
+        if let Some(row) =
+            rows.iter_mut().rfind(|row| self.may_worsen(row) && details::acts_on(row, decision))
+        {
+            row.claims.extend(claims);
         }
     }
 
