@@ -4,52 +4,60 @@
 //! stopped. Whatever needs the administrator is in one list of [`Finding`]s.
 
 mod absences;
-mod causes;
 mod checks;
 mod constraints;
+mod diagnosis;
 mod digest;
 mod events;
 mod evidence;
 mod finding;
 pub mod hazards;
+mod hints;
 pub mod history;
 pub mod incidents;
 pub mod live;
 pub mod log_files;
 mod missing_agents;
 mod nodes;
+mod observation;
 mod resources;
 pub mod ring_settings;
 mod risks;
+pub mod rolling;
 pub mod secrets;
+mod stopped;
+pub mod units;
 mod virtual_ips;
 mod warnings;
+mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-pub use absences::Absence;
+pub use absences::{Absence, Doubt};
 use base::iso8601::Zone;
 pub use checks::{Check, CheckState};
 use cib_model::nvset::{self, NvSet, SetKind};
 use cib_model::secrets::Secrets;
 use cib_model::vip;
 pub use constraints::{Constraint, Kind, Member};
+use diagnosis::Diagnosis;
 pub use digest::Topic;
 use event_log::incident::Incident;
 use event_log::notification::{Attempt, Target};
 pub use events::{Change, Event, EventKind};
-pub use finding::{Cause, Finding, Severity};
+pub use finding::{Finding, Severity};
 pub use health;
 pub use health::keys::{self, Code, Key, Scope, Silenced};
 use health::{Health, Trials};
 pub use nodes::{Link, Node, NodeKind, NodeState};
+pub use observation::Observation;
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
 pub use ring_settings::{DeviceTimeouts, RingSettings};
 use scheduler::{ClusterState, Schedule, Settings, schedule};
 use serde::{Serialize, Serializer};
+use status::Protection;
 use status::protection::Verdict;
-use status::{Protection, Remedy};
 pub use warnings::{configuration_errors, risky_devices};
 use xml::{Document, Element};
 
@@ -132,9 +140,6 @@ pub struct Votes {
     pub quorum: u32,
     pub expected: u32,
     pub highest_expected: u32,
-    /// Whether Corosync may lower the quorum as nodes leave one by one.
-    #[serde(skip)]
-    pub can_shrink: bool,
     #[serde(skip)]
     pub is_quorate: bool,
     /// Whether there are enough votes, but `wait_for_all` withholds quorum.
@@ -218,6 +223,7 @@ pub struct Outside {
     pub fencing: status::fencing::Known,
     /// The name of this node, if the cluster does not start at boot on it.
     pub stays_off: Option<String>,
+    pub enabled_units: Vec<units::EnabledUnit>,
     /// This node's event log. Only for users who may read the whole CIB.
     pub log_entries: Vec<event_log::Entry>,
     pub published: incidents::Published,
@@ -293,11 +299,11 @@ impl Snapshot {
         self.health = Health::with_trials(schedule, &facts, &trials);
         self.has_only_virtual_ips = has_only_virtual_ips(&cluster.config.cib, &self.health);
         absences::record(self, &facts, outside.zone);
-        causes::doubt_outages(self);
         resources::give_facts(&mut self.resources, &facts);
         resources::give_reasons(&mut self.resources, schedule);
         resources::give_health(&mut self.resources, &self.health);
         self.find(cluster, schedule, &trials, outside);
+        self.health.diagnosis = Some(self.diagnosis());
     }
 
     /// Whether this partition is without a quorum that its resources may need.
@@ -372,6 +378,8 @@ impl Snapshot {
         found.extend(warnings::management(self, cluster));
         found.extend(warnings::hosts(self, cluster));
         found.extend(warnings::left_overs(self));
+        found.extend(rolling::finding(cib));
+        found.extend(outside.enabled_units.iter().map(units::EnabledUnit::finding));
         found.extend(hazards::find(cluster, ring, &hazards::published(cluster)));
         found.extend(ring.and_then(|ring| warnings::fence_race(cluster, ring)));
         found.extend(ring.and_then(|ring| hazards::waits_needlessly(cluster, ring)));
@@ -387,12 +395,15 @@ impl Snapshot {
             found.extend(warnings::configuration_errors(&schedule.state, &schedule.constraints));
         }
 
-        let stopped = causes::stopped(self, schedule, &mut found);
-        found.extend(stopped);
+        let stopped = stopped::all(self, schedule);
+        for warning in found.iter_mut().filter(|it| it.severity < Severity::Serious && it.remedy.is_some()) {
+            warning.is_repeat |= stopped.remedies.iter().any(|it| Some(it) == warning.remedy.as_ref());
+        }
+        found.extend(stopped.findings);
         found.extend(ring.and_then(hazards::unprotected_traffic));
-        causes::drop_consequences(&mut found);
+        missing_agents::drop_consequences(&mut found);
         for finding in &mut found {
-            causes::name_check(finding, self);
+            stopped::name_check(finding, self);
         }
 
         let keys = Silenced::of(cib);
@@ -400,8 +411,11 @@ impl Snapshot {
             it.key().is_some_and(|key| keys.covers(&key)) || absences::is_silenced_with_node(self, it)
         };
         let mut silenced = found.extract_if(.., is_silenced).collect();
-        self.health.accepted = causes::explain(self, &self.health.accepted, trials, &mut silenced);
-        self.health.problems = causes::explain(self, &self.health.problems, trials, &mut found);
+        let diagnosis = Diagnosis { snapshot: self, trials, states: stopped.states };
+        let accepted = diagnosis.add(&self.health.accepted, &mut silenced);
+        let problems = diagnosis.add(&self.health.problems, &mut found);
+        self.health.accepted = accepted;
+        self.health.problems = problems;
         self.health.sort_problems();
 
         found.sort_by_key(|it| std::cmp::Reverse(it.severity));
@@ -412,12 +426,12 @@ impl Snapshot {
     /// The findings without those that repeat the cause or the remedy of a more urgent one.
     pub fn distinct_findings(&self) -> impl Iterator<Item = &Finding> {
         let is_cured = |notice: &Finding| {
-            let Some(command) = notice.remedy.as_ref().map(Remedy::command) else { return false };
+            let Some(remedy) = &notice.remedy else { return false };
             let urgent = self.findings.iter().filter(|it| it.severity > Severity::Notice);
             notice.severity == Severity::Notice
-                && urgent.flat_map(|it| &it.remedy).any(|it| it.command() == command)
+                && urgent.flat_map(|it| &it.remedy).any(|it| it.has_effect_of(remedy))
         };
-        self.findings.iter().filter(move |it| !it.is_repeat && !is_cured(it))
+        self.findings.iter().filter(move |it| it.code == Code::Rolling || (!it.is_repeat && !is_cured(it)))
     }
 
     /// Finds a resource at any depth.

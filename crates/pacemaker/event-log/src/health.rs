@@ -3,7 +3,6 @@
 use std::fmt;
 
 use base::{Text, text};
-use cib_model::vip::GAIN_FAILURE;
 use serde::{Deserialize, Serialize};
 
 use crate::one_line;
@@ -69,7 +68,9 @@ pub enum Reason {
     },
     /// Another host answers for an address while a node is missing.
     MayRunTwice,
-    /// The cluster cannot tell whether it runs.
+    /// A host that is not in contact with the problem's node serves the address.
+    ServedElsewhere,
+    /// The cluster cannot tell whether it runs. Without a node, it may run in another partition.
     Unconfirmed,
     /// Maintenance mode has suspended its monitors.
     Unmonitored,
@@ -128,6 +129,9 @@ pub struct Problem {
     pub node: Option<String>,
     /// What an agent or a check has reported.
     pub detail: Option<String>,
+    /// The failed check reports the failure of the `--on-gain` command.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_on_gain: bool,
     /// The text of the finding that has its root cause, if that says more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explanation: Option<String>,
@@ -146,6 +150,7 @@ impl Problem {
             resource: None,
             node: None,
             detail: None,
+            is_on_gain: false,
             explanation: None,
             remedy: None,
         }
@@ -168,6 +173,12 @@ impl Problem {
     #[must_use]
     pub fn is_failed_check(&self) -> bool {
         matches!(self.reason, Reason::CheckFailed { .. })
+    }
+
+    /// Whether the `--on-gain` command has failed and is being repeated, which does not move the address yet.
+    #[must_use]
+    pub fn is_repeated_gain(&self) -> bool {
+        self.is_on_gain && self.reason == (Reason::CheckFailed { since_ms: None })
     }
 
     /// Whether this node has the address and fails a check. A holder with only a warning still serves its clients.
@@ -211,6 +222,11 @@ impl Problem {
                 "{id} may be running on both {node} and a node that is cut off or hung",
                 "{id} puede estar activo a la vez en {node} y en un nodo aislado o bloqueado"
             ),
+            Reason::ServedElsewhere => text!(
+                "{node} has no contact with the host that serves {id}",
+                "{node} no tiene contacto con el equipo que sirve {id}"
+            ),
+            Reason::Unconfirmed if self.node.is_none() => not_known(&id.into()),
             Reason::Unconfirmed => text!("the state of {id} is unknown", "se desconoce el estado de {id}"),
             Reason::Unmonitored => text!(
                 "{id} is in maintenance and is not monitored",
@@ -220,9 +236,7 @@ impl Problem {
                 "{id} has a failure that is configured to be ignored",
                 "{id} tiene un fallo que se ignora por configuración"
             ),
-            Reason::CheckFailed { .. }
-                if self.detail.as_ref().is_some_and(|it| it.contains(GAIN_FAILURE)) =>
-            {
+            Reason::CheckFailed { .. } if self.is_on_gain => {
                 text!(
                     "the --on-gain command of {id} failed on {node}",
                     "el comando de --on-gain de {id} falló en {node}"
@@ -286,6 +300,30 @@ impl Problem {
         }
     }
 
+    /// What to do about it, for the kinds that no command of the cluster repairs.
+    #[must_use]
+    pub fn hint(&self) -> Option<Text> {
+        let node = self.node.as_deref().unwrap_or_default();
+        Some(match &self.reason {
+            Reason::MayRunTwice => text!(
+                "repair the cluster network, or keep a node whose service works and power off the other",
+                "repare la red del clúster, o conserve un nodo cuyo servicio funcione y apague el otro"
+            ),
+            Reason::ServedElsewhere => text!(
+                "check the network and the firewall (UDP port 5405) between {node} and the other nodes",
+                "revise la red y el cortafuegos (puerto UDP 5405) entre {node} y los demás nodos"
+            ),
+            Reason::LinkDown { peer, .. } => text!(
+                "check the cables and switches between {node} and {peer}",
+                "revise los cables y conmutadores entre {node} y {peer}"
+            ),
+            Reason::DiskFull { path } => {
+                text!("free some space in {path} on {node}", "libere espacio en {path} de {node}")
+            }
+            _ => return None,
+        })
+    }
+
     #[must_use]
     pub fn describe(&self) -> Text {
         let summary = self.summary();
@@ -294,6 +332,12 @@ impl Problem {
             None => summary,
         }
     }
+}
+
+/// All that a node can say of services while it has no contact with the nodes that may run them.
+#[must_use]
+pub fn not_known(names: &Text) -> Text {
+    text!("the state of {names} is not known from here", "desde aquí no se conoce el estado de {names:#}")
 }
 
 /// Says which resources were promoted, and which were active, on all of these nodes. One list may be empty.
@@ -338,10 +382,4 @@ pub struct Report {
     pub helpers: Vec<String>,
     /// For how long the new faults had lasted when they were reported.
     pub waited_ms: u64,
-}
-
-/// Why a check does not pass, for a sentence that already says that it failed.
-#[must_use]
-pub fn check_failure(result: &cib_model::vip::CheckResult<'_>) -> Option<String> {
-    result.problem().map(|text| text.trim_start_matches("the check fails: ").into())
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib_model::vip::{self, Part};
+use cib_model::vip::{self, LinkCause, Part};
 use scheduler::ClusterState;
 use scheduler::observed::NodeState;
 
@@ -16,6 +16,8 @@ pub(crate) struct Checks {
     pub missing: BTreeMap<String, Problem>,
     /// For each address that a missing node seems to hold too.
     pub splits: BTreeMap<String, Problem>,
+    /// For each address that a node has found on a host with which it has no contact.
+    pub served_elsewhere: BTreeMap<String, Problem>,
     /// The addresses for which another host answers too.
     pub contested: BTreeSet<String>,
     /// The addresses whose check fails on all nodes, without banning them.
@@ -64,6 +66,17 @@ impl Checks {
                     }
                 }
 
+                for result in results.iter().filter(|it| it.cause == Some(LinkCause::ServedElsewhere)) {
+                    for address in vip.parts(Part::Address) {
+                        let problem = Problem {
+                            resource: Some(address.id().into()),
+                            detail: result.reason.map(str::to_string),
+                            ..Problem::new(Level::Degraded, Reason::ServedElsewhere).on(&node.name)
+                        };
+                        checks.served_elsewhere.insert(address.id().into(), problem);
+                    }
+                }
+
                 let conflict = results.iter().find(|it| it.has_conflict && holds(vip.leader.id()));
                 if conflict.is_some() {
                     checks.contested.insert(vip.leader.id().into());
@@ -85,15 +98,20 @@ impl Checks {
                 let failed =
                     results.iter().filter(|it| it.level == Some(vip::Level::Failed) && !is_normal(it.check));
                 let Some(first) = failed.min_by_key(|it| it.failing_since_ms.unwrap_or(u64::MAX)) else {
-                    if let Some(warning) =
-                        results.iter().find_map(|it| it.warning).filter(|_| conflict.is_none())
+                    let mut warnings = results.iter().filter(|it| it.warning.is_some());
+                    // Until `--on-gain` has succeeded, a provider may still route the clients to the former holder.
+                    if let Some(gain) =
+                        warnings.clone().find(|it| has_failed_gain(it) && holds(vip.leader.id()))
                     {
-                        checks.failed.push(Problem {
-                            resource: Some(vip.leader.id().into()),
-                            detail: Some(warning.into()),
-                            ..Problem::new(Level::Degraded, Reason::CheckFailed { since_ms: None })
-                                .on(&node.name)
-                        });
+                        for address in vip.parts(Part::Address) {
+                            checks.failed.push(of_warning(gain, Level::Down, address.id()).on(&node.name));
+                        }
+                    } else if conflict.is_none()
+                        && let Some(result) = warnings.next()
+                    {
+                        checks
+                            .failed
+                            .push(of_warning(result, Level::Degraded, vip.leader.id()).on(&node.name));
                     }
                     continue;
                 };
@@ -111,6 +129,7 @@ impl Checks {
                     checks.failed.push(Problem {
                         resource: Some(address.id().into()),
                         detail: describe_failure(&vip, first),
+                        is_on_gain: has_failed_gain(first),
                         ..problem
                     });
                 }
@@ -124,6 +143,31 @@ impl Checks {
         let contested = std::mem::take(&mut self.contested);
         self.failed
             .retain(|it| !(is_warning(it) && it.resource.as_ref().is_some_and(|id| contested.contains(id))));
+    }
+}
+
+fn has_failed_gain(result: &vip::CheckResult<'_>) -> bool {
+    result.cause == Some(LinkCause::Gain)
+}
+
+/// Whether the link check fails on every node of this partition, because of its own interfaces.
+pub(crate) fn lacks_network(state: &ClusterState) -> bool {
+    let vips = vip::all(&state.config.cib);
+    let is_unplugged = |node: &str| {
+        let mut results = vips.iter().flat_map(|vip| vip.checks.iter().zip(vip.results(node)));
+        results.any(|(check, it)| {
+            check.tests_link() && it.level == Some(vip::Level::Failed) && it.cause.is_none()
+        })
+    };
+    state.nodes().filter(|(_, own)| own.is_online_and_clean()).all(|(node, _)| is_unplugged(&node.name))
+}
+
+fn of_warning(result: &vip::CheckResult<'_>, level: Level, address: &str) -> Problem {
+    Problem {
+        resource: Some(address.into()),
+        detail: result.warning.map(str::to_string),
+        is_on_gain: has_failed_gain(result),
+        ..Problem::new(level, Reason::CheckFailed { since_ms: None })
     }
 }
 
@@ -158,7 +202,7 @@ fn describe_failure(vip: &vip::VirtualIp<'_>, result: &vip::CheckResult<'_>) -> 
         .checks
         .iter()
         .filter(|it| it.resource.parameter("check").or(it.resource.parameter("command")).is_some());
-    let failure = event_log::health::check_failure(result)?;
+    let failure = result.problem()?;
     let is_ambiguous = result.reason.is_some() && service_checks.count() > 1;
     Some(if is_ambiguous { format!("{}: {failure}", result.check) } else { failure })
 }

@@ -327,6 +327,13 @@ impl<'a, 't> Assessment<'a, 't> {
             return Vec::from_iter(self.failed_device(service));
         }
 
+        if let Some(problem) = self.checks.served_elsewhere.get(service.id)
+            && service.working().is_empty()
+            && !self.intent.excludes(service.first(), Role::Started)
+        {
+            return vec![problem.clone()];
+        }
+
         let mut found = Vec::from_iter(service.duplicate().or_else(|| self.unavailability(service)));
         // A missing remote node only costs redundancy. The services that it ran have problems of their own.
         if self.state.resource(service.first()).is_connection {
@@ -347,7 +354,7 @@ impl<'a, 't> Assessment<'a, 't> {
         found.extend(
             self.checks.failed.iter().filter(|it| it.resource.as_deref() == Some(service.id)).cloned(),
         );
-        if found.iter().any(|it| it.is_failed_check() && it.level == Level::Down)
+        if found.iter().any(|it| it.is_failed_check() && it.level == Level::Down && !it.is_repeated_gain())
             && !self.is_planned(service, Role::Started)
             && let Some(node) = self.checks.refuges.get(service.id)
         {
@@ -387,7 +394,7 @@ impl<'a, 't> Assessment<'a, 't> {
         }
 
         let task = record.task().map(String::from).unwrap_or_default();
-        let text = record.exit_reason().or(record.exit().map(|exit| exit.text())).unwrap_or("error");
+        let text = record.failure_reason().or(record.exit().map(|exit| exit.text())).unwrap_or("error");
         Problem { detail: Some(format!("{task} failed on {node}: {text}")), ..problem.on(node) }
     }
 
@@ -506,12 +513,15 @@ impl<'a, 't> Assessment<'a, 't> {
 
         let failover = self.failover(service, problems);
         let doubtful_node = service.doubtful_node(service.serving_role()).filter(|_| nodes.is_empty());
+        let is_out_of_sight = problems.iter().any(|it| {
+            it.reason == Reason::ServedElsewhere || (it.reason == Reason::Unconfirmed && it.node.is_none())
+        });
         let place = Place {
             nodes,
             may_run_on: doubtful_node.map(|node| state.node_name(node).to_string()),
             separate_outage: None,
             address: address.flatten(),
-            may_run_elsewhere: false,
+            may_run_elsewhere: is_out_of_sight,
             has_spare: matches!(failover, Failover::To(_)),
             is_contested: self.checks.contested.contains(service.id),
             is_kept: self.checks.failing_everywhere.contains(service.id)
@@ -571,6 +581,9 @@ impl<'a, 't> Assessment<'a, 't> {
         else {
             return Failover::Unknown;
         };
+        if nodes.is_empty() && self.survives(service, holder, Repair::Roles) {
+            return Failover::WithRole;
+        }
         if nodes.is_empty() && self.is_tied(service, holder) {
             return Failover::Tied;
         }

@@ -120,7 +120,7 @@ fn primary_fails_and_promotion_is_banned(o: &OnCall) {
     let details = ["app is unavailable", "db has no promoted instance", "!failed", "!INFINITY"];
     let id = o.expect("nodo1", "open", trigger, &details, &["cli-ban-db-clone", "!depends on db:"]);
     // The earlier failure of app was recovered, and is not the cause.
-    o.until_says("nodo1", "relevo status --check", &["app is unavailable", "!failed"]);
+    o.until_says("nodo1", "relevo status --check", &["db-clone has no promoted instance", "app", "!failed"]);
     let warning = &o.json("nodo1", "relevo status --json")["warnings"][0];
     assert!(
         warning["about"] == "db-clone" && warning["weight"] == "serious" && warning["key"].is_null(),
@@ -226,6 +226,22 @@ fn pacemaker_crashes(o: &OnCall) {
         &details,
         &["db is running on nodo3"],
     );
+}
+
+#[test]
+fn a_drain_that_gets_its_node_fenced_says_so() {
+    let Some(o) = OnCall::new("incident-drain", 3) else { return };
+    o.configure(
+        "pcs stonith create pdu fence_lab pcmk_host_list=nodo1.example.com,nodo2.example.com,nodo3.example.com; \
+         pcs property set stonith-enabled=true",
+    );
+    o.add_service("fs", "nodo3", "");
+    o.c.ok("nodo3", "echo 'echo target is busy >&2' >/run/fs.stop");
+
+    let (status, text) = o.c.run("nodo1", "relevo drain nodo3.example.com");
+    assert_ne!(status, 0, "{text}");
+    assert_says(&text, &["nodo3 was fenced during its drain", "!is drained"]);
+    o.until_says("nodo1", "relevo incidents last", &["target is busy", "nodo3 was fenced by"]);
 }
 
 #[test]
@@ -373,5 +389,5 @@ fn another_node_pages_when_the_dc_cannot_and_an_accepted_stop_does_not() {
         "cat /run/inbox/pager",
         &["RESOLVED cluster1: app was down", "app runs on nodo1", "!backup"],
     );
-    o.until_says("nodo1", "relevo status --check", &["CRITICAL", "backup is unavailable"]);
+    o.until_says("nodo1", "relevo status --check", &["CRITICAL", "backup is down"]);
 }

@@ -20,8 +20,7 @@ impl Dc {
     fn new(nodes: u32, quorum: u32) -> Dc {
         let now = Now { monotonic_ms: 0, wall_ms: 1_000_000 };
         let mut incidents = Incidents::new(now, "n1".into(), String::new(), Stored::default());
-        let partition =
-            Partition { members: ["n1".into()].into(), dc: Some("n1".into()), has_upstream_dc: false };
+        let partition = Partition { members: ["n1".into()].into(), dc: Some("n1".into()) };
         incidents.handle_partition(now, partition);
 
         let votes = (1..=nodes).map(|it| (format!("n{it}"), 1)).collect();
@@ -53,7 +52,6 @@ impl Dc {
             quorum: votes.quorum,
             expected,
             highest_expected: expected,
-            can_shrink: false,
             is_quorate: present >= votes.quorum,
             waits_for_all: false,
             has_device_vote: false,
@@ -214,8 +212,11 @@ fn an_outage_names_the_failures_of_the_resources_that_it_needs() {
 fn an_alert_counts_the_failures_that_it_omits() {
     let mut dc = Dc::new(6, 4);
     dc.run(&cluster(&primitives(&["a"]), &[&["a:full"][..]; 6]));
-    let [_, cause, _] = dc.alert();
-    assert!(cause.matches("failed on").count() == 4 && cause.contains("2 more"), "{cause}");
+    let lines = Vec::from_iter(dc.incident().blocks()[0].lines().into_iter().map(|it| it.text));
+    assert!(
+        lines[..5].iter().all(|it| it.contains("failed on")) && lines[5].starts_with("1 more"),
+        "{lines:?}"
+    );
 }
 
 /// The address `a` runs on n1, and its check passes on both nodes.
@@ -390,4 +391,153 @@ fn a_missing_primary_names_the_node_in_standby() {
     for text in [block.join(" | "), dc.alert()[1].clone()] {
         assert!(text.contains("n3 could run an instance of db, but is in standby"), "{text}");
     }
+}
+
+#[test]
+fn a_node_that_is_fenced_during_its_drain_stays_an_incident() {
+    let standby = "<node id='3' uname='n3'><instance_attributes id='s3'><nvpair id='w' name='standby' value='on'/>\
+        </instance_attributes></node>";
+    let cib = cluster(&primitives(&["a"]), &[&["a"], &[], &["offline"]])
+        .replace("<node id='3' uname='n3'/>", standby);
+
+    let mut dc = Dc::new(3, 2);
+    dc.note(json!({"event": "fenced", "node": "n3", "action": "reboot", "by": "n1"}));
+    dc.run(&cib);
+    assert!(dc.incident().is_open() && dc.alert()[1].contains("n3 was fenced by n1"), "{:?}", dc.incident());
+}
+
+#[test]
+fn a_failed_fencing_is_quoted_although_the_fencer_has_not_seen_the_loss() {
+    let device = "<primitive id='f' class='stonith' type='fence_x'/>";
+    let cib = cluster(&(primitives(&["a"]) + device), &[&[], &[], &["offline"]])
+        .replace("name='stonith-enabled' value='false'", "name='stonith-enabled' value='true'")
+        .replace("expected='down'", "expected='member'");
+
+    let mut dc = Dc::new(3, 2);
+    let waiting = dc.run(&cib).digest()[0].block();
+    assert!(waiting.last_resort.is_some() && waiting.steps[0].text == "pcs status --full", "{waiting:?}");
+
+    dc.note(json!({"event": "fenced", "node": "n3", "action": "reboot", "by": "n1", "failure": "jammed"}));
+    let status = blocks(&dc.run(&cib)).concat().join(" | ");
+    for text in [status, dc.alert()[1].clone()] {
+        assert!(text.contains("jammed") && !text.contains("not started"), "{text}");
+    }
+}
+
+#[test]
+fn an_address_that_follows_a_role_needs_no_repair_of_the_replica() {
+    let own = |id: &str, pairs: &str| {
+        format!(
+            "<meta_attributes id='{id}-m'><nvpair id='{id}-o' name='relevo-vip' value='a'/>{pairs}</meta_attributes>"
+        )
+    };
+    let role = format!("<nvpair id='r' name='{}' value='true'/>", cib_model::vip::ROLE_CHECK);
+    let resources = format!(
+        "<primitive id='a' class='ocf' provider='heartbeat' type='IPaddr2'>{}</primitive>\
+         <primitive id='a-require' class='ocf' provider='relevo' type='healthcheck'>{}</primitive>",
+        own("a", ""),
+        own("a-require", &role)
+    );
+    let ban = "<constraints><rsc_location id='relevo-a-require' rsc='a'><rule id='x' score='-INFINITY'>\
+        <expression id='e' attribute='a-require' operation='eq' value='0'/></rule></rsc_location></constraints>";
+    let cib = cluster(&resources, &[&["a", "a-require=1000"], &["a-require=0"]])
+        .replace("pacemaker' type='Stateful", "heartbeat' type='IPaddr2")
+        .replace("<constraints/>", ban);
+
+    let snapshot = of_text(&cib, &Outside::default());
+    assert_eq!(snapshot.health.primitives["a"].failover, health::Failover::WithRole);
+    assert!(snapshot.findings.iter().all(|it| it.code != Code::NoSurvivor), "{:?}", snapshot.findings);
+}
+
+#[test]
+fn an_address_is_down_while_its_gain_fails() {
+    let end = "</instance_attributes></transient_attributes>";
+    let warning = "<nvpair id='w' name='a-check-warning' value='token expired'/><nvpair id='c' name='a-check-cause' value='on-gain'/>";
+    let failing = checked_address().replacen(end, &format!("{warning}{end}"), 1);
+
+    let mut dc = Dc::new(2, 1);
+    dc.run(&checked_address());
+    let status = dc.run(&failing);
+    assert_eq!((status.health.level, dc.incident().severity()), (Level::Down, Urgency::Critical));
+    assert_eq!(status.health.problems.len(), 1, "{:?}", status.health.problems);
+
+    let [impact, cause, _] = dc.alert();
+    assert!(
+        impact == "a is down" && cause.contains("--on-gain") && cause.contains("token expired"),
+        "{cause}"
+    );
+}
+
+#[test]
+fn a_rolling_run_keeps_its_node_drained() {
+    let record = r#"{"pending":["n2"],"failure":"exit status 100"}"#;
+    let set = format!(
+        "<cluster_property_set id='relevo-rolling'><nvpair id='r' name='relevo-rolling' value='{record}'/>\
+         </cluster_property_set></crm_config>"
+    );
+    let cib = cluster(&primitives(&["a"]), &[&["a"], &["standby=on"]]).replace("</crm_config>", &set);
+
+    let text = blocks(&of_text(&cib, &Outside::default())).concat().join(" | ");
+    assert!(text.contains("has stopped at n2 | exit status 100 | relevo rolling status"), "{text}");
+    assert!(!text.contains("unstandby"), "{text}");
+}
+
+#[test]
+fn a_start_that_fails_for_another_reason_is_news() {
+    let marks = |history: &str| {
+        let snapshot = of_text(&cluster(&primitives(&["a"]), &[&["a"], &[history]]), &Outside::default());
+        snapshot.health.blocks_of(|_| true).remove(0).marks
+    };
+    assert_eq!(marks("a:no space"), marks("a:no space"));
+    assert_ne!(marks("a:no space"), marks("a:no login"));
+}
+
+#[test]
+fn a_node_that_sees_its_only_address_served_warns_about_itself() {
+    let held_back = ["a-check=0", "a-check-cause=served-elsewhere", "a-check-reason=another host serves it"];
+    let alone = |others: &str, quorum: &str| {
+        let resources = format!(
+            "<primitive id='a' class='ocf' provider='heartbeat' type='IPaddr2'/>\
+             <primitive id='a-check' class='ocf' provider='relevo' type='healthcheck'/>{others}"
+        );
+        cluster(&resources, &[&held_back, &["offline"]]).replace("have-quorum='1'", quorum)
+    };
+
+    // The other hosts get a minute to boot.
+    let after_boot = |votes, cib: &str| {
+        let mut dc = Dc::new(2, votes);
+        for _ in 0..6 {
+            dc.run(cib);
+        }
+        (dc.run(cib), dc)
+    };
+
+    for (votes, quorum) in [(1, "have-quorum='1'"), (2, "have-quorum='0'")] {
+        let (status, dc) = after_boot(votes, &alone("", quorum));
+        let [block] = &blocks(&status)[..] else { panic!("{:#?}", blocks(&status)) };
+        assert_eq!(block[0], "n1 has no contact with the host that serves a");
+        assert!(block.last().unwrap().contains("firewall"), "{block:?}");
+        assert_eq!((status.health.level, dc.incident().severity()), (Level::Degraded, Urgency::Warning));
+        assert_eq!(dc.incident().outages, []);
+    }
+
+    let (status, dc) = after_boot(2, &alone(&primitives(&["db"]), "have-quorum='0'"));
+    assert_eq!((status.health.level, dc.incident().severity()), (Level::Down, Urgency::Critical));
+    assert!(
+        blocks(&status)[0].contains(&"the state of db is not known from here".into()),
+        "{:?}",
+        blocks(&status)
+    );
+}
+
+#[test]
+fn a_primary_that_has_restarted_as_a_replica_is_found_unpromoted() {
+    let cib = cluster(PROMOTABLE, &[&["db:"], &[]])
+        .replacen("operation='start' interval='0'", "operation='monitor' interval='1000'", 1)
+        .replacen("rc-code='1'", "rc-code='0'", 1)
+        .replacen("transition-key='1:1:0:", "transition-key='1:1:8:", 1);
+    assert_eq!(
+        of_text(&cib, &Outside::default()).resource("db").unwrap().failures[0].text,
+        "found unpromoted"
+    );
 }

@@ -76,7 +76,7 @@ pub(super) fn blocks(snapshot: &Snapshot) -> Vec<Vec<String>> {
     for topic in snapshot.digest().iter().filter(|it| it.lead.is_none_or(|it| it.code != Code::Protection)) {
         let mut lines = vec![topic.title.to_string()];
         lines.extend(topic.causes.iter().map(ToString::to_string));
-        lines.extend(shown(&topic.remedy));
+        lines.extend(topic.steps.iter().map(ToString::to_string));
         all.push(lines);
     }
     all
@@ -111,6 +111,20 @@ fn a_group_is_one_block_with_the_reason_of_each_node() {
 }
 
 #[test]
+fn the_latest_failure_in_a_group_is_its_first_cause() {
+    let group = format!("<group id='shop'>{}</group>", primitives(&["fs", "app"]));
+    let cib = cluster(&group, &[&["fs:no disk", "app:bad config"], &["fs:no disk", "app:bad config"]]);
+    for (id, reason) in [("fs", "no disk"), ("app", "bad config")] {
+        let later =
+            cib.replace(&format!("'{reason}' last-rc-change='2'"), &format!("'{reason}' last-rc-change='9'"));
+        assert_eq!(
+            blocks(&of_text(&later, &Outside::default()))[0][1],
+            format!("start of {id} failed on n2: {reason}")
+        );
+    }
+}
+
+#[test]
 fn unrelated_services_have_their_own_blocks() {
     let cib = cluster(&primitives(&["a", "b"]), &[&["a", "b:expired"], &["b", "a:full"]]);
     let all = blocks(&of_text(&cib, &Outside::default()));
@@ -136,7 +150,7 @@ fn the_first_fault_of_an_incident_is_in_no_block() {
     };
     let mut incident = Incident::new("i".into(), 0, trigger);
     incident.problems = of_text(&cib, &Outside::default()).health.problems;
-    let alert = format!("{} {:?}", incident.subject("WARNING shop", 0), incident.brief(0));
+    let alert = format!("{} {:?}", incident.subject("WARNING shop", None, 0), incident.brief(0));
 
     let mut outside = Outside::default();
     outside.published.table.rows.push(Row::new(incident));
@@ -155,7 +169,6 @@ fn after(events: &[serde_json::Value]) -> Vec<Vec<String>> {
         quorum: 2,
         expected: 3,
         highest_expected: 3,
-        can_shrink: false,
         is_quorate: true,
         waits_for_all: false,
         has_device_vote: false,
@@ -199,7 +212,7 @@ fn only_a_cluster_of_addresses_needs_no_step_for_its_missing_fencing() {
         <nvpair id='v' name='ip' value='192.0.2.1'/></instance_attributes></primitive>";
     let has_step = |resources: &str| {
         let snapshot = of_text(&cluster(resources, &[&[], &[]]), &Outside::default());
-        snapshot.digest().iter().any(|it| it.remedy == Some(Remedy::Protect))
+        snapshot.digest().iter().any(|it| it.steps == [Remedy::Protect])
     };
     assert!(!has_step(address));
     assert!(has_step(&(primitives(&["a"]) + address)));

@@ -16,10 +16,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 pub use brief::{Brief, name_services};
-pub use impact::failing_everywhere;
+pub use impact::{describe_outage, present_outage};
 pub use timeline::locate;
 
 use crate::decision::Action;
+use crate::diagnosis::Block;
 use crate::health::{Level, Problem, Reason};
 use crate::history::{Interval, OPEN, Outage, downtimes_ms};
 
@@ -46,6 +47,9 @@ pub struct Incident {
     pub change: Option<Trigger>,
     /// The faults that keep it open, the worst first.
     pub problems: Vec<Problem>,
+    /// The blocks in which the status shows those faults; `None` if its keeper has stored none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Vec<Block>>,
     /// The resources that were found running twice.
     pub duplicates: Vec<Problem>,
     /// The periods in it for which this node cannot tell what was running.
@@ -117,6 +121,36 @@ pub struct Place {
     /// The id of the group of which it is a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
+}
+
+/// Whether a service serves its clients, as far as the observer can tell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    Serving,
+    Down,
+    /// It is not confirmed stopped on its node.
+    Unconfirmed,
+    /// The observer has no contact with the nodes that may run it.
+    NotKnown,
+    /// The address is in place, but its check fails on all nodes.
+    Unverified,
+}
+
+impl Place {
+    #[must_use]
+    pub fn verdict(&self) -> Verdict {
+        if !self.nodes.is_empty() {
+            Verdict::Serving
+        } else if self.may_run_elsewhere {
+            Verdict::NotKnown
+        } else if self.is_kept {
+            Verdict::Unverified
+        } else if self.may_run_on.is_some() {
+            Verdict::Unconfirmed
+        } else {
+            Verdict::Down
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -282,6 +316,7 @@ impl Incident {
             cause: None,
             change: None,
             problems: Vec::new(),
+            diagnosis: None,
             duplicates: Vec::new(),
             unobserved: Vec::new(),
             observer: None,
@@ -306,6 +341,7 @@ impl Incident {
         self.state = state;
         self.updated_ms = at_ms;
         self.problems.clear();
+        self.diagnosis = None;
         self.waits.clear();
         self.absent_nodes.clear();
         for period in self.unobserved.iter_mut().filter(|it| it.to_ms == OPEN) {

@@ -4,6 +4,7 @@
 
 mod options;
 mod outbox;
+mod status;
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -11,6 +12,7 @@ use cib_model::nvset::{self, SetKind};
 pub use options::Options;
 pub use outbox::{Due, Outbox, Turn};
 use serde::{Deserialize, Serialize};
+pub use status::Status;
 use xml::{Document, Element};
 
 use crate::incident::Severity;
@@ -18,8 +20,6 @@ use crate::incident::Severity;
 /// An alert that selects this node attribute is a notification target. The attribute is never set, so upstream and earlier
 /// releases never run the alert's agent.
 pub const MARKER: &str = "relevo-incident";
-/// The parameter with the Unix time at which a target was added. Only earlier releases read it.
-pub const SINCE: &str = "since";
 /// The private node attribute whose value is a [`Test`].
 pub const TEST_ATTRIBUTE: &str = "relevo-notify-test";
 /// Stands for a [`host`] that cannot be told from a password.

@@ -2,10 +2,11 @@ mod causes;
 mod merging;
 mod observations;
 mod paging;
+mod periods;
 mod repeats;
 mod silences;
 
-use event_log::incident::Severity::{Critical, Info, Warning};
+use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
 
 use super::*;
@@ -22,6 +23,10 @@ fn pair(nodes: [&str; 2]) -> String {
 
 fn down() -> String {
     cib(&primitive("a", ""), &(ban("n1") + &ban("n2")), ["", ""])
+}
+
+fn without_quorum() -> String {
+    pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'")
 }
 
 /// A DC and the messages that it has sent.
@@ -64,8 +69,7 @@ impl Dc {
 
     fn elect(&mut self, incidents: Incidents) {
         self.incidents = incidents;
-        let partition =
-            Partition { members: ["n1".into()].into(), dc: Some("n1".into()), has_upstream_dc: false };
+        let partition = Partition { members: ["n1".into()].into(), dc: Some("n1".into()) };
         self.incidents.handle_partition(self.now, partition);
         let channel = Channel::Script { path: "/t".into() };
         self.incidents.handle_targets(vec![Target {
@@ -141,7 +145,7 @@ fn an_outage_during_a_warning_has_its_own_key_and_only_it_reaches_a_pager() {
     assert_eq!(story.each_ref().map(|cib| dc.run(cib, 30)), [[Warning], [Critical], [Info], [Info]]);
     let keys: Vec<_> = dc.sent.iter().map(|due| &due.row.incident.id).collect();
     assert!(keys[0] != keys[1] && keys[0] == keys[3] && keys[1] == keys[2]);
-    assert!(dc.last_news().starts_with("there was no further downtime"));
+    assert!(dc.last_news().starts_with("this fault has ended"));
     let shown = dc.incidents.table().current(dc.now.wall_ms).incidents();
     assert!(
         shown.iter().any(|it| it.id == *keys[1]),
@@ -174,7 +178,7 @@ fn a_lost_node_is_sent_at_once_and_one_that_was_shut_down_after_ten_minutes() {
     let mut dc = Dc::new(Options::default());
     dc.note(loss());
     assert_eq!(dc.run(&pair(ALONE), 5), [Warning]);
-    assert_eq!(dc.last_news(), "failover is at risk | node n2 was lost | a runs on n1");
+    assert_eq!(dc.last_news(), "node n2 is offline | node n2 was lost | a runs on n1");
     assert_eq!(dc.run(&pair(HEALTHY), 5), [Info]);
 
     dc.note(Entry::new(0, Event::Left { node: "n2".into() }));
@@ -254,7 +258,7 @@ fn a_lost_node_in_maintenance_is_the_trigger_of_the_outage_that_it_causes() {
 fn a_power_loss_of_all_nodes_is_sent_once_they_have_quorum_again() {
     let mut dc = Dc::new(Options::default());
     dc.start(Stored { was_interrupted: true, ..Stored::default() });
-    assert_eq!(dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 10), []);
+    assert_eq!(dc.run(&without_quorum(), 10), []);
     assert_eq!(dc.run(&down(), 1), []);
     assert_eq!(dc.run(&pair(HEALTHY), 30), [Info]);
 
@@ -272,7 +276,7 @@ fn the_loss_of_a_node_names_the_service_even_if_that_is_already_down() {
     dc.run(&down(), 10);
     dc.note(loss());
     dc.run(&cib(&primitive("a", ""), &ban("n1"), ["", "offline"]), 10);
-    assert_eq!(dc.last_news(), "failover is at risk | node n2 was lost | a is not in service on any node");
+    assert_eq!(dc.last_news(), "node n2 is offline | node n2 was lost | a is not in service on any node");
 }
 
 #[test]
@@ -313,24 +317,24 @@ fn a_new_keeper_does_not_take_a_restarted_instance_for_the_only_one() {
     dc.note(operation("a", "start", "n2", None));
     dc.note(Entry::new(0, Event::Lost { node: "n2".into(), noticed_after_ms: Some(1_000), resources }));
     dc.run(&cib(&clone, "", ALONE), 10);
-    assert_eq!(dc.last_news(), "failover is at risk | node n2 was lost | a runs on n1");
+    assert_eq!(dc.last_news(), "node n2 is offline | node n2 was lost | a runs on n1");
 }
 
 #[test]
-fn the_time_without_quorum_is_downtime_unless_the_service_is_found_running() {
-    for (is_started, expected) in [(true, "a was down for up to 40 s"), (false, "the downtime is unknown")] {
+fn a_partition_without_quorum_measures_no_downtime() {
+    for is_started in [true, false] {
         let mut dc = Dc::new(Options::default());
         dc.note(loss_of_holder());
         dc.note(Entry::new(0, Event::Quorum { has: false }));
-        dc.run(&pair(["", "offline"]).replace("have-quorum='1'", "have-quorum='0'"), 40);
-        assert!(dc.last_news().contains("a is not in service in this partition"), "{}", dc.last_news());
+        assert_eq!(dc.run(&without_quorum(), 40), [Critical]);
+        assert!(dc.last_news().contains("the state of a is not known from here"), "{}", dc.last_news());
 
         dc.hand_over();
         if is_started {
             dc.note(operation("a", "start", "n1", None));
         }
         assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
-        assert!(dc.last_news().contains(expected), "{}", dc.last_news());
+        assert!(dc.last_news().starts_with("the downtime is unknown"), "{}", dc.last_news());
     }
 }
 

@@ -59,7 +59,7 @@ fn an_address_that_another_host_has_taken_is_in_use_twice() {
     let contested = [PASSES[0], ("a-check-conflict", "1"), ("a-check-warning", "another host answers")];
     let mut dc = Dc::new(Options::default());
     assert_eq!(dc.run(&address([&contested, PASSES]), 15), [Warning]);
-    assert_eq!(impact(&dc), "the address of a is in use twice");
+    assert!(dc.sent[0].row.incident.places["a"].is_contested);
 
     dc.run(&address([PASSES, PASSES]), 10);
     assert_eq!(impact(&dc), "the downtime is unknown");
@@ -145,8 +145,8 @@ fn a_subject_omits_a_cause_of_which_little_would_fit() {
     let mut dc = Dc::new(Options::default());
     dc.run(&address([&contested, PASSES]), 15);
     assert_eq!(
-        dc.sent[0].row.incident.subject("WARNING shop", 0),
-        "WARNING shop: the address of a is in use twice"
+        dc.sent[0].row.incident.subject("WARNING shop", None, 0),
+        "WARNING shop: the check of a failed on n1"
     );
 }
 
@@ -168,7 +168,7 @@ fn the_end_of_a_split_says_which_copies_remain() {
         "db is now promoted only on nodo1; app, fs now run only on nodo2"
     );
     assert_eq!(
-        incident.subject("RESOLVED shop", 0),
+        incident.subject("RESOLVED shop", None, 0),
         "RESOLVED shop: app, db, fs were found on several nodes at the same time"
     );
 }
