@@ -107,6 +107,7 @@ pub(crate) fn observations(snapshot: &Snapshot, name: &str) -> Vec<Observation> 
 
 pub(crate) fn remedy(snapshot: &Snapshot, name: &str) -> Remedy {
     match snapshot.node(name).and_then(|it| it.absence.as_ref()) {
+        _ if snapshot.follows_file && snapshot.is_fencing_off => Remedy::StartFromFile(name.into()),
         Some(Absence::Lost(_)) => Remedy::RestoreNode(name.into()),
         Some(Absence::Fenced { failed_stop: Some(_), .. }) => Remedy::RepairNode(name.into()),
         _ => Remedy::StartNode(name.into()),

@@ -188,7 +188,8 @@ impl Diagnosis<'_, '_> {
         }
 
         let node = problem.node.clone().unwrap_or_default();
-        let lacks_node = problem.origin == Origin::Expected && problem.detail.is_none();
+        let is_alone = self.snapshot.nodes.iter().filter(|it| it.state.is_there()).count() == 1;
+        let lacks_node = (problem.origin == Origin::Expected || is_alone) && problem.detail.is_none();
         match &problem.reason {
             Reason::NodeOffline | Reason::NodeUnclean | Reason::PossibleSplit { .. } => Root::Absence(node),
             Reason::NoFailover | Reason::MissingInstances { .. }

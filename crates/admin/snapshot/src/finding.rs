@@ -115,9 +115,12 @@ impl Finding {
     /// The absent node whose return is its remedy.
     pub(crate) fn awaited_node(&self) -> Option<&str> {
         match &self.remedy {
-            Some(Remedy::StartNode(node) | Remedy::RestoreNode(node) | Remedy::RepairNode(node)) => {
-                Some(node)
-            }
+            Some(
+                Remedy::StartNode(node)
+                | Remedy::RestoreNode(node)
+                | Remedy::RepairNode(node)
+                | Remedy::StartFromFile(node),
+            ) => Some(node),
             _ => None,
         }
     }

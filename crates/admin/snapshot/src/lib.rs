@@ -90,6 +90,9 @@ pub struct Snapshot {
     /// Whether there are services, and all of them are addresses or belong to a virtual IP.
     #[serde(skip)]
     pub has_only_virtual_ips: bool,
+    /// Whether `relevo run` runs the nodes.
+    #[serde(skip)]
+    pub follows_file: bool,
     /// Whether `symmetric-cluster` is false, so that resources run only where a constraint allows it.
     #[serde(skip)]
     pub is_opt_in: bool,
@@ -338,6 +341,7 @@ impl Snapshot {
             is_maintenance: cluster.config.options.maintenance_mode,
             is_fencing_off: !cluster.config.options.fencing_enabled,
             has_only_virtual_ips: false,
+            follows_file: cib_model::vip::file::is_followed(&cluster.config.cib),
             is_opt_in: !cluster.config.options.symmetric,
             health: Health::default(),
             nodes: nodes::all(cluster, &outside.hosts),

@@ -16,8 +16,8 @@ pub(crate) fn findings(cib: &Document) -> Vec<Finding> {
         let Some(node) = vip.overridden_preference() else { continue };
         let id = vip.id;
         let summary = text!(
-            "{id} was moved by hand, and does not return to its preferred node {node}",
-            "{id} se movió a mano y no regresa a su nodo preferido, {node}"
+            "{id} was moved by hand, so its preference for {node} is suspended",
+            "{id} se movió a mano, por lo que su preferencia por {node} está suspendida"
         );
         found.push(Finding::notice(Code::LeftOver, vip.leader.id(), summary, Remedy::UndoMove(id.into())));
     }
@@ -49,10 +49,10 @@ fn files(cib: &Document) -> Vec<Finding> {
     let is_explained = digests.len() == 1 && !found.is_empty();
     if !nodes.is_empty() && !is_explained {
         let summary = text!(
-            "The file on {nodes} is not the one in force. It takes effect when all online nodes have loaded the same \
-             file: systemctl reload relevo",
-            "El archivo de {nodes} no es el vigente. Se aplica cuando todos los nodos en línea han cargado el mismo \
-             archivo: systemctl reload relevo"
+            "The file on {nodes} is not the one in force. Give all online nodes the same file, and run \
+             'relevo run --reload' on each",
+            "El archivo de {nodes} no es el vigente. Ponga el mismo archivo en todos los nodos en línea, y ejecute \
+             'relevo run --reload' en cada uno"
         );
         found.push(Finding::notice(Code::Configuration, "", summary, None));
     }

@@ -299,7 +299,9 @@ pub(crate) fn local(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
             "Cluster services are not enabled at boot on {node}",
             "Los servicios del clúster no están habilitados en el arranque de {node}"
         );
-        found.push(Finding::notice(Code::Boot, node, summary, Remedy::EnableAtBoot));
+        let enable_unit = || Remedy::Manual(text!("systemctl enable relevo", "systemctl enable relevo"));
+        let remedy = if snapshot.follows_file { enable_unit() } else { Remedy::EnableAtBoot };
+        found.push(Finding::notice(Code::Boot, node, summary, remedy));
     }
 
     for id in snapshot.notification_targets.iter().map(|target| &target.id) {

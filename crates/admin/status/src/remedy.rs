@@ -59,6 +59,8 @@ pub enum Remedy {
     RestoreNode(String),
     /// For a node that was fenced because a resource failed to stop there.
     RepairNode(String),
+    /// For a node of `relevo run`, to which the others have no login.
+    StartFromFile(String),
     EndStandby(String),
     EndMaintenance(String),
     /// pcs changes only permanent node attributes.
@@ -177,6 +179,7 @@ impl Remedy {
             Self::StartNode(node) | Self::RestoreNode(node) | Self::RepairNode(node) => {
                 format!("pcs cluster start {node}")
             }
+            Self::StartFromFile(_) => "systemctl start relevo".into(),
             Self::EndStandby(node) => format!("pcs node unstandby {node}"),
             Self::EndMaintenance(node) => format!("pcs node unmaintenance {node}"),
             Self::DeleteTransientAttribute { node, name } => {
@@ -266,6 +269,10 @@ impl Remedy {
                 "first check its power and its network; not needed if it was only cut off or paused",
                 "antes revise su alimentación y su red; no hace falta si solo estaba aislado o en pausa"
             ),
+            Self::StartFromFile(node) => text!(
+                "on {node}, or start its container; if that runs, check its network and its key",
+                "en {node}, o inicie su contenedor; si ya funciona, revise su red y su clave"
+            ),
             Self::ListWatchdogs => text!(
                 "on that node; load the watchdog's driver if none is listed",
                 "en ese nodo; si no aparece ninguno, cargue el controlador del watchdog"
@@ -295,10 +302,7 @@ impl Remedy {
                 "then restart the cluster and set stonith-watchdog-timeout again",
                 "después reinicie el clúster y vuelva a definir stonith-watchdog-timeout"
             ),
-            Self::ShowEvents(_) => text!(
-                "this problem ends five minutes after the last failure",
-                "este problema termina cinco minutos después del último fallo"
-            ),
+            Self::ShowEvents(_) => text!("shows its repeated failures", "muestra sus fallos repetidos"),
             Self::ShowConstraints => text!("shows the constraints", "muestra las restricciones"),
             Self::ShowAttributes => text!("shows the node attributes", "muestra los atributos de los nodos"),
             Self::ShowPromotionScores => text!(

@@ -110,13 +110,11 @@ impl Script {
         }
     }
 
-    /// Logs the end of its standard error, or of its output if it has failed and written only there. Returns the last line.
-    pub fn log_messages(&self, id: &str, has_failed: bool) -> Option<String> {
-        let mut lines = self.messages(has_failed);
-        for line in &lines {
+    /// Logs the end of its standard error, or of its output if it has failed and written only there.
+    pub fn log_messages(&self, id: &str, has_failed: bool) {
+        for line in self.messages(has_failed) {
             log::warning(id, &format!("{}: {line}", self.command.program()));
         }
-        lines.pop()
     }
 
     /// The program and its last line, if it has written one and has exited by itself.

@@ -112,13 +112,10 @@ fn execute(parameters: &Parameters, name: &str, is_wanted: impl Fn() -> bool) ->
         }
     };
 
-    let message = script.log_messages(parameters.id(), result.is_err());
+    script.log_messages(parameters.id(), result.is_err());
     let Err(error) = result else { return Ok(()) };
     log::warning(parameters.id(), &format!("{name} has failed: {error}"));
-    match message {
-        Some(message) => Err(io::Error::other(format!("{error} ({message})"))),
-        None => Err(error),
-    }
+    Err(script.last_words().map_or(error, io::Error::other))
 }
 
 fn describe() -> String {

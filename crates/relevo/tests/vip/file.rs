@@ -97,6 +97,8 @@ fn a_change_takes_effect_when_all_hosts_have_loaded_it() {
     let old = Files::of_pair();
     old.start(&c, "nodo2");
     await_agreement(&c, &["nodo2"], &old);
+    let alone = c.run("nodo2", "relevo status").1;
+    assert!(alone.contains("systemctl start relevo") && !alone.contains("quorum"), "{alone}");
     old.start(&c, "nodo1");
     await_agreement(&c, pair, &old);
     assert_eq!(holders(&c, IP), ["nodo2"]);

@@ -105,6 +105,8 @@ pub struct Outbox {
     drained_ms: u64,
     /// The same for the critical messages alone, which the others must not delay.
     critical_drained_ms: u64,
+    /// The limit under which those were computed.
+    messages_per_hour: Option<u64>,
     /// The end of the pause that the server has asked for.
     not_before_ms: u64,
 }
@@ -144,6 +146,13 @@ impl Outbox {
 
     /// The most severe message that this node is to send now. Call regularly.
     pub fn next(&mut self, target: &Target, rows: &[&Row], turn: Turn, now_ms: u64) -> Option<Due> {
+        // Under a higher limit, the backlog of a lower one would hold back far more than a burst.
+        let limit = messages_per_hour(target);
+        if self.messages_per_hour.replace(limit).is_some_and(|earlier| earlier != limit) {
+            self.drained_ms = 0;
+            self.critical_drained_ms = 0;
+        }
+
         let mut before = std::mem::take(&mut self.waiting);
         let mut ready = Vec::new();
         let status = Status::of(rows.iter().copied(), target);

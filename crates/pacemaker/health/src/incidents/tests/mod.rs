@@ -71,6 +71,10 @@ impl Dc {
         self.incidents = incidents;
         let partition = Partition { members: ["n1".into()].into(), dc: Some("n1".into()) };
         self.incidents.handle_partition(self.now, partition);
+        self.configure_target();
+    }
+
+    fn configure_target(&mut self) {
         let channel = Channel::Script { path: "/t".into() };
         self.incidents.handle_targets(vec![Target {
             id: "t".into(),

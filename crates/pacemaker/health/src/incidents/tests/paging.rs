@@ -86,4 +86,8 @@ fn lesser_messages_do_not_use_up_the_rate_limit_of_a_critical_one() {
 
     dc.run(&pair(HEALTHY), 30);
     assert_eq!(dc.run(&down(), 30), [], "critical messages are limited too");
+
+    dc.options.rate_limit = Some(3_600);
+    dc.configure_target();
+    assert!(dc.run(&down(), 30).contains(&Critical), "a higher limit applies at once");
 }
