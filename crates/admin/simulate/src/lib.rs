@@ -12,5 +12,6 @@ pub mod sim;
 pub mod ties;
 pub mod what_if;
 pub mod why;
+pub mod writers;
 
 pub use cli::{Live, main, main_on};

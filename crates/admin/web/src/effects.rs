@@ -66,16 +66,6 @@ pub fn abandoned(l: Language, outlook: &Outlook, deleted: &[String]) -> Vec<Effe
     deleted.iter().filter(|id| !stops(id)).map(warning).collect()
 }
 
-/// The note of a preview that starts checks of a virtual IP, whose results cannot be known before.
-pub fn assumed_checks(l: Language) -> Effect {
-    let text = say!(
-        l,
-        "This assumes that the restored health checks pass on all nodes.",
-        "Se supone que las comprobaciones de salud restauradas se superan en todos los nodos."
-    );
-    Effect::new(text, false)
-}
-
 /// The warning of any preview while these nodes await fencing, which the prediction assumes to have succeeded.
 pub fn pending_fencing(l: Language, nodes: &[String]) -> Option<Effect> {
     if nodes.is_empty() {
@@ -157,6 +147,9 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
             false,
         ));
     }
+    for remark in outlook.remarks() {
+        effects.push(Effect::new(say!(l, "{remark}", "{remark:#}"), false));
+    }
     for pair in &outlook.untied {
         let text = pair.text();
         effects.push(Effect::new(say!(l, "{text}", "{text:#}"), false));
@@ -219,11 +212,13 @@ mod tests {
             vec![change("ip", Kind::Move, Some("n2"), None), change("web", Kind::Stop, None, Some(ban))];
         let outlook = Outlook {
             scenario: Scenario { lost: vec!["n1".into()], keeps_quorum: true, failed: Vec::new() },
-            found: Prediction { fenced: vec!["n1".into()], changes, is_settled: true, away: Vec::new() },
-            protection: None,
-            left_running: Vec::new(),
-            helpers: Default::default(),
-            untied: Vec::new(),
+            found: Prediction {
+                fenced: vec!["n1".into()],
+                changes,
+                is_settled: true,
+                ..Prediction::default()
+            },
+            ..Outlook::default()
         };
         let texts = |l| effects(l, &outlook).into_iter().map(|one| one.text).collect::<Vec<_>>();
         let [moved, stopped] = &outlook.found.changes[..] else { panic!() };

@@ -1,14 +1,12 @@
 //! Predicts the effect of an operation: runs it on a copy of the CIB, and asks the scheduler.
 
-use std::collections::BTreeSet;
-
 use admin::fence_lint;
 use admin::store::{MemoryStore, Store, StoreError};
 use admin::{Env, Error, ForceFlag, reports, resource};
 use base::iso8601::Zone;
-use cib_model::nvset::{self, SetKind};
+use cib_model::nvset;
 use cib_model::resource::{self as model, Resource};
-use cib_model::{status, vip};
+use cib_model::vip;
 use operations::{NodeOperation, Operation, Preview, ResourceOperation};
 use pacemaker_client::Place;
 use simulate::what_if::{self, Outlook, Scenario, Trial, live_quorum};
@@ -89,40 +87,11 @@ pub(super) fn effects(env: &mut Env<'_>, subject: Preview, language: Language) -
         let live = env.load()?;
         let old = admin::checkpoint::read(env.paths, &number)?;
         effects.extend(web::abandoned(language, &outlook, &admin::checkpoint::deleted_services(&old, &live)));
-        if !new_checks(&live, &old).is_empty() {
-            effects.push(web::assumed_checks(language));
-        }
 
         let reversal = undo::ask_history(env, |history| history.reverted_by(&number))?;
         effects.extend(reversal.effects(language, Zone::Local(sys::clock::utc_offset_s)));
     }
     Ok(effects)
-}
-
-/// The checks of virtual IPs that only `after` has.
-fn new_checks(before: &Document, after: &Document) -> BTreeSet<String> {
-    let checks = vip::all(after).into_iter().flat_map(|vip| vip.checks).map(|check| check.resource.id());
-    checks.filter(|id| Resource::find(before, id).is_none()).map(str::to_string).collect()
-}
-
-/// A check publishes its result only once it runs. Without one, the scheduler would count every node as unhealthy.
-fn assume_passing(checks: &BTreeSet<String>, cib: &mut Document) {
-    let owners = status::nodes(cib).filter(|node| node.is_online()).map(|node| node.element().id());
-    for node in owners.collect::<Vec<_>>() {
-        let id = format!("assumed-{}", cib.attr(node, "id").unwrap_or_default());
-        let owner = cib.child(node, "transient_attributes");
-        let owner = owner.unwrap_or_else(|| cib.append(node, "transient_attributes"));
-        let set = cib.append_with(owner, SetKind::Instance.element(), &[("id", &id)]);
-        for check in checks {
-            nvset::append_pair(
-                cib,
-                set,
-                &format!("{id}-{check}"),
-                check,
-                &vip::Level::Healthy.score().to_string(),
-            );
-        }
-    }
 }
 
 fn simulate(env: &mut Env<'_>, subject: Preview) -> Result<Outlook, Error> {
@@ -211,11 +180,6 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
             let deleted = changed(env, trial, |env| execute::run(env, operation))?;
             if env.force.has(ForceFlag::Force) { deleted } else { stop_first(trial, deleted)? }
         }
-        operation @ (Operation::RestoreCheckpoint(_) | Operation::Undo(_)) => {
-            let mut restored = changed(env, trial, |env| execute::run(env, operation))?;
-            assume_passing(&new_checks(trial.cib(), &restored), &mut restored);
-            restored
-        }
         operation if operation.changes_only_cib() => changed(env, trial, |env| execute::run(env, operation))?,
         _ => return Err(StoreError::NeedsCluster.into()),
     };
@@ -225,7 +189,10 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use admin::Paths;
+    use cib_model::status;
     use operations::ClusterOperation;
     use simulate::what_if::Kind;
 
@@ -390,8 +357,7 @@ mod tests {
 
     #[test]
     fn a_restore_does_not_stop_the_service_of_a_virtual_ip() {
-        let mut live = Document::parse(&with_virtual_ip(CIB)).unwrap();
-        assume_passing(&new_checks(&Document::parse(CIB).unwrap(), &live), &mut live);
+        let live = Document::parse(&with_virtual_ip(CIB)).unwrap();
         let without = |id| {
             let mut old = live.clone();
             old.remove(Resource::find(&live, id).unwrap().element().id());
@@ -413,8 +379,7 @@ mod tests {
     fn the_move_of_a_virtual_ip_lists_what_follows_it() {
         let colocated = "<rsc_colocation id='c' rsc='web' with-rsc='vip' score='INFINITY'/>";
         let text = CIB.replace("<rsc_location id='l' rsc='web' node='n1' score='10'/>", colocated);
-        let mut cib = Document::parse(&with_virtual_ip(&text)).unwrap();
-        assume_passing(&new_checks(&Document::parse(CIB).unwrap(), &cib), &mut cib);
+        let cib = Document::parse(&with_virtual_ip(&text)).unwrap();
         let cib = what_if::at_rest(cib, 0, Zone::Fixed(0)).unwrap();
         let shown = |node: &str| {
             let (paths, mut store, mut reports) = (Paths::default(), MemoryStore(cib.clone()), Vec::new());
@@ -432,8 +397,7 @@ mod tests {
 
     #[test]
     fn the_removal_of_a_virtual_ip_is_previewed_with_all_its_parts() {
-        let mut cib = Document::parse(&with_virtual_ip(CIB)).unwrap();
-        assume_passing(&new_checks(&Document::parse(CIB).unwrap(), &cib), &mut cib);
+        let cib = Document::parse(&with_virtual_ip(CIB)).unwrap();
         let (paths, mut store, mut reports) = (Paths::default(), MemoryStore(cib), Vec::new());
         let removal = Preview::of(Operation::RemoveVirtualIp("vip".into())).unwrap();
 

@@ -12,12 +12,9 @@ use snapshot::health::Health;
 use sys::signal::SignalFd;
 use xml::Document;
 
-use super::attributes::{self, ActiveWriters};
 use super::{ApplyReport, disable};
 use crate::maintenance::{View, Watch};
 
-/// The longest chain of resources that each wait for the attribute of the previous one.
-const ROUNDS_MAX: usize = 5;
 /// Agents publish their attributes with a delay, which is 5 s for `ping` by default.
 const ATTRIBUTE_DELAY_S: u64 = 6;
 const IN_MAINTENANCE: &str = "Resources may stop or move when maintenance mode ends; \
@@ -26,8 +23,6 @@ const IN_MAINTENANCE: &str = "Resources may stop or move when maintenance mode e
 #[derive(Debug)]
 pub struct Effects {
     pub(super) outlook: Outlook,
-    detours: Vec<(String, String)>,
-    conditions: Vec<String>,
     /// The resources that are expected to be down afterwards.
     unavailable: BTreeSet<String>,
     is_in_maintenance: bool,
@@ -43,20 +38,12 @@ impl Effects {
         let unavailable = view.unavailable();
         let is_in_maintenance = view.state.config.options.maintenance_mode;
 
-        let detours = trial.detours();
         let outlook = trial.finish(Scenario::default()).map_err(failed)?;
-        let conditions = attributes::conditions(before, after, &outlook.found.changes);
-        Ok(Effects { outlook, detours, conditions, unavailable, is_in_maintenance })
+        Ok(Effects { outlook, unavailable, is_in_maintenance })
     }
 
     pub fn lines(&self) -> Vec<String> {
         let mut lines = self.outlook.lines();
-        lines.extend(
-            self.detours
-                .iter()
-                .map(|(id, node)| format!("{id} runs on {node} for a moment, and is stopped there.")),
-        );
-        lines.extend_from_slice(&self.conditions);
         if self.is_in_maintenance {
             lines.push(IN_MAINTENANCE.into());
         }
@@ -70,7 +57,9 @@ impl Effects {
         timeout_s: u64,
         signals: Option<&SignalFd>,
     ) -> Result<Health, Error> {
-        let settle_s = if self.conditions.is_empty() { 0 } else { ATTRIBUTE_DELAY_S };
+        let found = &self.outlook.found;
+        let settle_s =
+            if found.doubts.is_empty() && found.attributes.is_empty() { 0 } else { ATTRIBUTE_DELAY_S };
         let goal = Goal { statement: "the services work as planned".into(), timeout_s, settle_s };
 
         let mut excused = self.unavailable.clone();
@@ -89,12 +78,11 @@ impl Effects {
 
 fn simulate(before: &Document, after: &Document, to_stop: &[String]) -> Result<Trial, what_if::Error> {
     let mut trial = forecast::trial(before.clone())?;
-    let mut writers = ActiveWriters::of(trial.cib());
     if !to_stop.is_empty() {
         let mut disabled = trial.cib().clone();
         disable(&mut disabled, to_stop);
         trial.replace(disabled);
-        settle(&mut trial, &mut writers)?;
+        trial.wait()?;
     }
 
     let mut changed = trial.cib().clone();
@@ -112,17 +100,8 @@ fn simulate(before: &Document, after: &Document, to_stop: &[String]) -> Result<T
     };
     trial.clear_failures(|id, node| redefined.contains_key(id) && has_failed(id, node));
 
-    settle(&mut trial, &mut writers)?;
+    trial.settle(Default::default())?;
     Ok(trial)
-}
-
-fn settle(trial: &mut Trial, writers: &mut ActiveWriters) -> Result<(), what_if::Error> {
-    for _ in 0..ROUNDS_MAX {
-        trial.settle(Default::default())?;
-        let Some(cib) = writers.follow(trial.cib()) else { break };
-        trial.replace(cib);
-    }
-    Ok(())
 }
 
 /// The agent and the parameters of primitives, by id, including what they get from templates and containers.

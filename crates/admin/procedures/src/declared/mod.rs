@@ -1,17 +1,16 @@
 //! Applies a configuration file: the plan, its checks, and the commit. [`crm_lang::declared`] has the meaning of the file.
 
-mod attributes;
 mod effects;
 
 use std::collections::{HashMap, HashSet};
 
-use attributes::Writer;
 use cib_model::nvset;
 use cib_model::resource::Resource;
 use crm_lang::Kind;
 use crm_lang::declared::{self, Action, Applied, Difference, Source};
 pub use effects::Effects;
 use event_log::Mask;
+use simulate::writers::Writer;
 use snapshot::health::Level;
 use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
 use xml::Document;
@@ -223,14 +222,12 @@ fn stoppable(resources: &[Resource<'_>]) -> Vec<String> {
 /// file deletes with it would still apply when the attribute disappears, and would stop their services.
 fn stopped_first(cib: &Document, after: &Document, differences: &[Difference]) -> Vec<String> {
     let mut resources = deleted(cib, differences);
-    let stops_removed = || {
-        scheduler::ClusterState::read(after.clone(), &verify::scheduler_options())
-            .config
-            .options
-            .stop_removed_resources
-    };
-    if resources.iter().any(|it| Writer::of(*it).is_some()) && stops_removed() {
-        resources.retain(|it| Writer::of(*it).is_none());
+    let read = |cib: &Document| scheduler::ClusterState::read(cib.clone(), &verify::scheduler_options());
+    if !resources.is_empty() && read(after).config.options.stop_removed_resources {
+        let state = read(cib);
+        let writers = state.config.resources.indices().filter(|it| Writer::of(&state, *it, None).is_some());
+        let writers: HashSet<&str> = writers.map(|it| state.resource(it).configured_id().as_str()).collect();
+        resources.retain(|it| !writers.contains(it.id()));
     }
     stoppable(&resources)
 }

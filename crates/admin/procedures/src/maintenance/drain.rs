@@ -234,7 +234,10 @@ pub fn undo_drain(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<(), E
     let mut excused = down_before.clone();
     let mut changes = Vec::new();
     if let Ok((outlook, after)) = simulate(&view, |env| set_standby(env, &node, false)) {
-        excused = &down_before & &after.unavailable();
+        // A service that waits for a check may stay down.
+        if !outlook.found.doubts.iter().any(|it| matches!(it.cause, what_if::Unknown::Check { .. })) {
+            excused = &down_before & &after.unavailable();
+        }
         changes = outlook.found.changes;
     }
     excused.extend(view.flapping_except(&changes));

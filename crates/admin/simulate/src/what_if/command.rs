@@ -9,7 +9,9 @@ use serde_json::{Value, json};
 use xml::Document;
 
 use super::pcs_command::PcsSimulation;
-use super::{Error, Kind, LiveQuorum, Outlook, Scenario, Trial, keeps_quorum, node_named, text};
+use super::{
+    Doubt, Error, Kind, LiveQuorum, Outlook, Scenario, Trial, Unknown, keeps_quorum, node_named, text,
+};
 use crate::Live;
 use crate::query::{self, Failure};
 use crate::why::Reason;
@@ -63,7 +65,8 @@ fn run(mut args: Args, programs: &Programs<'_>) -> Result<String, Failure> {
     Ok(if args.json { json_of(&outlook) } else { text::answer(&commands, &outlook) })
 }
 
-fn json_of(Outlook { scenario, found, protection, left_running, untied, .. }: &Outlook) -> String {
+fn json_of(outlook: &Outlook) -> String {
+    let Outlook { scenario, found, protection, left_running, untied, deleted_constraints, .. } = outlook;
     let changes = found.changes.iter().map(|change| {
         json!({
             "resource": change.resource,
@@ -83,9 +86,22 @@ fn json_of(Outlook { scenario, found, protection, left_running, untied, .. }: &O
         "changes": changes.collect::<Vec<Value>>(),
         "left_running": left_running.iter().map(|(id, node)| json!({ "resource": id, "node": node })).collect::<Value>(),
         "untied": untied.iter().map(|it| json!({ "text": it.text().to_string(), "fix": it.command() })).collect::<Value>(),
+        "detours": found.detours.iter().map(|(id, node)| json!({ "resource": id, "node": node })).collect::<Value>(),
+        "deleted_constraints": deleted_constraints,
+        "ordering_loop": found.ordering_loop,
+        "unknown": found.doubts.iter().map(doubt_json).collect::<Value>(),
         "settled": found.is_settled,
     });
     format!("{answer:#}\n")
+}
+
+fn doubt_json(doubt: &Doubt) -> Value {
+    let (kind, subject) = match &doubt.cause {
+        Unknown::Check { check, .. } => ("check", check),
+        Unknown::Attribute { name } => ("attribute", name),
+        Unknown::PromotionScores { resource } => ("promotion_scores", resource),
+    };
+    json!({ "kind": kind, "subject": subject, "resources": doubt.resources, "text": doubt.text().to_string() })
 }
 
 fn name(kind: Kind) -> &'static str {

@@ -5,8 +5,10 @@
 
 mod command;
 pub mod detection;
+mod doubts;
 mod error;
 pub mod failover;
+mod loops;
 mod passing;
 mod pcs_command;
 mod quorum;
@@ -20,6 +22,7 @@ use std::sync::Arc;
 use base::iso8601::Zone;
 use cib_model::text::op_key;
 pub use command::{Args, Programs, main};
+pub use doubts::{Doubt, Unknown};
 pub use error::Error;
 use passing::Passing;
 pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};
@@ -34,6 +37,7 @@ use xml::Document;
 use crate::inject::Injections;
 use crate::sim::{Request, run_shared};
 use crate::why::{Reason, held_recovery, obstacle, target_node};
+use crate::writers::Writers;
 
 /// The most transitions that are simulated. A configuration that needs more is reported as never settling.
 const TRANSITIONS_MAX: usize = 20;
@@ -50,7 +54,7 @@ pub struct Scenario {
 }
 
 /// What the cluster would do.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Prediction {
     /// Nodes that must be fenced before their resources are recovered.
     pub fenced: Vec<String>,
@@ -59,6 +63,13 @@ pub struct Prediction {
     pub is_settled: bool,
     /// Nodes whose loss was to be simulated, but which are offline already.
     pub away: Vec<String>,
+    /// Each resource with each node on which it did not run at first, and is started and stopped again.
+    pub detours: Vec<(String, String)>,
+    pub doubts: Vec<Doubt>,
+    /// The node attributes that agents write meanwhile.
+    pub attributes: BTreeSet<String>,
+    /// The resources of a new loop of orderings, unless a change is stalled by one already.
+    pub ordering_loop: Vec<String>,
 }
 
 /// What happens to one resource; clones and their instances count as one.
@@ -99,7 +110,8 @@ type Places = BTreeMap<String, BTreeMap<String, Role>>;
 /// # Errors
 /// If the input is not a CIB.
 pub fn at_rest(cib: Document, now_s: i64, zone: Zone) -> Result<Document, Error> {
-    let played = play(Arc::new(cib), Injections::default(), now_s, zone)?;
+    let options = Settings { now_s, zone, ..Settings::default() };
+    let played = play(Arc::new(cib), Injections::default(), &mut Writers::default(), Until::Rest, &options)?;
     Ok(Arc::unwrap_or_clone(played.state))
 }
 
@@ -114,46 +126,53 @@ pub fn predict(
     now_s: i64,
     zone: Zone,
 ) -> Result<Prediction, Error> {
-    predict_after(Passing::default(), before, cib, scenario, now_s, zone)
-}
-
-/// As [`predict`], when `earlier` actions have led from `before` to `cib`.
-fn predict_after(
-    earlier: Passing,
-    before: &Document,
-    mut cib: Document,
-    scenario: &Scenario,
-    now_s: i64,
-    zone: Zone,
-) -> Result<Prediction, Error> {
     let options = Settings { now_s, zone, ..Settings::default() };
     scheduler::check_input(before)?;
     let cluster = ClusterState::read(before.clone(), &options);
-    let mut places_before = places(&cluster);
+    predict_after(Passing::default(), Writers::default(), &cluster, cib, scenario, &options)
+}
+
+/// As [`predict`], when `earlier` actions have led from `cluster` to `cib`.
+fn predict_after(
+    earlier: Passing,
+    mut writers: Writers,
+    cluster: &ClusterState,
+    mut cib: Document,
+    scenario: &Scenario,
+    options: &Settings,
+) -> Result<Prediction, Error> {
+    writers.observe(cluster);
+    let mut places_before = places(cluster);
     let is_away = |name: &String| {
-        let node = node_named(&cluster, name).ok()?;
+        let node = node_named(cluster, name).ok()?;
         (!cluster.node_state(cluster.config.node_named(node)?).online).then(|| node.to_string())
     };
     let away: Vec<String> = scenario.lost.iter().filter_map(is_away).collect();
     places_before.values_mut().for_each(|on| on.retain(|node, _| !away.contains(node)));
     scheduler::check_input(&cib)?;
-    remote::keep_down(&mut cib, &cluster, &scenario.lost);
+    remote::keep_down(&mut cib, cluster, &scenario.lost);
     let cib = Arc::new(cib);
-    let injections = injections(&ClusterState::read(cib.clone(), &options), scenario)?;
-    let mut played = play(cib, injections, now_s, zone)?;
+    let injections = injections(&ClusterState::read(cib.clone(), options), scenario)?;
+    let mut played = play(cib, injections, &mut writers, Until::Rest, options)?;
     played.passing.extend(earlier);
-    let decision = schedule(played.state, &options)?;
+    let decision = schedule(played.state, options)?;
     let mut places_after = places(&decision.state);
     // Resources on a lost node are down, even if that node cannot be fenced.
     let is_lost = |name: &str| {
         // The cluster restarts a guest.
         !cluster.config.node_named(name).is_some_and(|node| cluster.node(node).is_guest())
-            && scenario.lost.iter().any(|lost| node_named(&cluster, lost).is_ok_and(|node| node == name))
+            && scenario.lost.iter().any(|lost| node_named(cluster, lost).is_ok_and(|node| node == name))
     };
     places_after.values_mut().for_each(|on| on.retain(|node, _| !is_lost(node)));
-    stop_without_quorum(&cluster, &decision, &mut places_after);
-    let mut found =
-        Prediction { fenced: played.fenced, changes: Vec::new(), is_settled: played.is_settled, away };
+    stop_without_quorum(cluster, &decision, &mut places_after);
+
+    let mut found = Prediction {
+        fenced: played.fenced,
+        is_settled: played.is_settled,
+        away,
+        detours: played.passing.detours(&places(cluster), &places_after),
+        ..Prediction::default()
+    };
     let resources: BTreeSet<&String> = places_before.keys().chain(places_after.keys()).collect();
     let none = BTreeMap::new();
     for resource in resources {
@@ -166,17 +185,21 @@ fn predict_after(
         }
         // The connection to a lost remote node is kept down by constraints that exist only in the simulation.
         if is.is_empty()
-            && !scenario
-                .lost
-                .iter()
-                .any(|name| node_named(&cluster, name).is_ok_and(|node| node == *resource))
+            && !scenario.lost.iter().any(|name| node_named(cluster, name).is_ok_and(|node| node == *resource))
         {
             changes.iter_mut().for_each(|change| change.obstacle = obstacle(&decision, resource));
         }
         changes.extend(played.passing.stall(resource));
         found.changes.extend(changes);
     }
-    found.changes.extend(unrecovered(&cluster, &decision, &places_after));
+    found.changes.extend(unrecovered(cluster, &decision, &places_after));
+
+    let former = (cluster, &scheduler::constraints::read(cluster));
+    found.doubts = doubts::of(former, &decision, &writers, &found.changes);
+    found.attributes = writers.written;
+    if played.passing.stalled.is_empty() {
+        found.ordering_loop = loops::introduced(former, (&decision.state, &decision.constraints));
+    }
     Ok(found)
 }
 
@@ -239,8 +262,24 @@ struct Played {
     is_settled: bool,
 }
 
-fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> Result<Played, Error> {
-    let mut request = Request { injections, zone, ..Request::full(now_s, None) };
+/// How long a simulation runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Until {
+    /// No transition is left, which is what a command waits for.
+    Idle,
+    /// The delayed node attributes have taken effect too.
+    Rest,
+}
+
+fn play(
+    cib: Arc<Document>,
+    injections: Injections,
+    writers: &mut Writers,
+    until: Until,
+    options: &Settings,
+) -> Result<Played, Error> {
+    let mut request =
+        Request { injections, zone: options.zone, quiet: true, ..Request::full(options.now_s, None) };
     let mut played =
         Played { state: cib, fenced: Vec::new(), passing: Passing::default(), is_settled: false };
     let mut was_incomplete = false;
@@ -253,12 +292,16 @@ fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> R
         request.injections = Injections::default();
         let (Some(schedule), Some(mut output)) = (run.decided, run.output) else { break };
         let did = note_actions(&schedule, &mut played.fenced, &mut played.passing);
-        remote::record_fencing(&mut output, &schedule, now_s);
+        remote::record_fencing(&mut output, &schedule, options.now_s);
+        writers.follow(&schedule.state, executed(&schedule), &mut output);
         played.state = output;
 
         // Actions that wait for a loop of orderings will wait forever.
         let is_stuck = !run.complete && std::mem::replace(&mut was_incomplete, true);
         if !did || is_stuck {
+            if until == Until::Rest && writers.catch_up(&mut played.state) {
+                continue;
+            }
             played.is_settled = true;
             break;
         }

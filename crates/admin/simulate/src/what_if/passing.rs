@@ -7,7 +7,7 @@ use scheduler::graph::{self, ResourceChange, Work};
 use scheduler::plan::Phase;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 
-use super::{Change, Kind, change, executed};
+use super::{Change, Kind, Places, change, executed};
 use crate::why::{Reason, stall};
 
 /// Each entry of the sets is a resource and a node.
@@ -66,6 +66,14 @@ impl Passing {
         self.reloaded.extend(other.reloaded);
         self.demoted.extend(other.demoted);
         self.stalled.extend(other.stalled);
+    }
+
+    /// The stops on nodes where the resource runs neither at first nor in the end.
+    pub fn detours(&self, first: &Places, last: &Places) -> Vec<(String, String)> {
+        let is_passing = |(resource, node): &&(String, String)| {
+            [first, last].iter().all(|places| places.get(resource).is_none_or(|on| !on.contains_key(node)))
+        };
+        self.stopped.iter().filter(is_passing).cloned().collect()
     }
 
     pub fn stall(&self, resource: &str) -> Option<Change> {

@@ -2,7 +2,9 @@
 
 use std::fmt;
 
-use super::{Change, Kind, Outlook};
+use base::{Text, text};
+
+use super::{Change, Doubt, Kind, Outlook};
 use crate::why::ReasonKind;
 
 /// `a, b and c`
@@ -106,6 +108,9 @@ pub(super) fn lines(outlook: &Outlook) -> Vec<String> {
     } else if changes.is_empty() {
         line("No services are affected.".to_string());
     }
+    for remark in remarks(outlook) {
+        line(remark.to_string());
+    }
     for pair in &outlook.untied {
         line(format!("Warning: {}", pair.text()));
     }
@@ -113,4 +118,39 @@ pub(super) fn lines(outlook: &Outlook) -> Vec<String> {
         line("The cluster does not stabilize: it keeps moving resources.".to_string());
     }
     out
+}
+
+pub(super) fn remarks(Outlook { found, helpers, deleted_constraints, .. }: &Outlook) -> Vec<Text> {
+    let mut remarks = Vec::new();
+    for (id, node) in found.detours.iter().filter(|(id, _)| !helpers.contains(id)) {
+        remarks.push(text!(
+            "{id} runs on {node} for a moment, and is stopped there.",
+            "{id} se ejecuta un momento en {node} y se detiene allí."
+        ));
+    }
+
+    let ids = Text::list(deleted_constraints);
+    match deleted_constraints.len() {
+        0 => {}
+        1 => remarks.push(text!(
+            "The constraint {ids} is deleted too.",
+            "También se elimina la restricción {ids:#}."
+        )),
+        _ => remarks.push(text!(
+            "The constraints {ids} are deleted too.",
+            "También se eliminan las restricciones {ids:#}."
+        )),
+    }
+
+    if !found.ordering_loop.is_empty() {
+        let ids = Text::list(&found.ordering_loop);
+        remarks.push(text!(
+            "The orderings of {ids} form a loop, so the cluster will be unable to start, move or recover them.",
+            "Las restricciones de orden de {ids:#} forman un ciclo, así que el clúster no podrá iniciarlos, moverlos ni \
+             recuperarlos."
+        ));
+    }
+
+    remarks.extend(found.doubts.iter().map(Doubt::text));
+    remarks
 }

@@ -1,34 +1,36 @@
-//! A copy of the cluster to which changes are applied one after another. `relevo what-if`, `pcs --dry-run` and the web UI's
-//! previews use it.
+//! A copy of the cluster to which changes are applied one after another. Every preview is the result of one.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
 use cib_model::nvset::{self, SetKind};
-use cib_model::vip;
+use cib_model::resource::Resource;
+use cib_model::{constraint, vip};
 use scheduler::{ClusterState, Settings};
 use xml::Document;
 
 use super::{
-    Change, Error, Injections, Kind, LiveQuorum, Passing, Prediction, Scenario, at_rest, keeps_quorum,
+    Change, Error, Injections, Kind, LiveQuorum, Passing, Prediction, Scenario, Until, keeps_quorum,
     node_named, places, play, predict_after, primitive_states, resource_named, text,
 };
 use crate::ties::{self, Untied};
+use crate::writers::Writers;
 
 #[derive(Debug)]
 pub struct Trial {
     /// The state in which the cluster settles without any change.
-    before: Document,
+    before: Arc<Document>,
     state: Document,
     options: Settings,
     passing: Passing,
+    writers: Writers,
     fenced: Vec<String>,
     left_running: Vec<(String, String)>,
 }
 
 /// The result of a trial.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Outlook {
     pub scenario: Scenario,
     pub found: Prediction,
@@ -40,6 +42,8 @@ pub struct Outlook {
     pub helpers: BTreeSet<String>,
     /// The pairs of primaries that the change leaves untied, or whose dependent it stops by separating them.
     pub untied: Vec<Untied>,
+    /// The ids of the constraints that are deleted with a resource, except for those that `relevo vip` maintains.
+    pub deleted_constraints: Vec<String>,
 }
 
 impl Outlook {
@@ -54,6 +58,11 @@ impl Outlook {
         changes.iter().filter(|it| !(is_helper(it) && follows(it))).collect()
     }
 
+    /// The sentences that follow the changes: detours, lasting consequences, and what cannot be known.
+    pub fn remarks(&self) -> Vec<base::Text> {
+        text::remarks(self)
+    }
+
     /// The result as sentences.
     pub fn lines(&self) -> Vec<String> {
         text::lines(self)
@@ -66,14 +75,24 @@ impl Trial {
     /// # Errors
     /// If the document is not a CIB. The same applies to the other methods.
     pub fn new(cib: Document, now_s: i64, zone: Zone) -> Result<Trial, Error> {
-        let before = at_rest(cib, now_s, zone)?;
-        let options = Settings { now_s, zone, ..Settings::default() };
-        let state = before.clone();
+        Trial::with_writers(cib, Settings { now_s, zone, ..Settings::default() }, Writers::default())
+    }
+
+    /// A trial in which a check that starts has no result, instead of being taken to pass.
+    pub(crate) fn without_assumptions(cib: Document, now_s: i64, zone: Zone) -> Result<Trial, Error> {
+        let mut writers = Writers::default();
+        writers.assumes_nothing = true;
+        Trial::with_writers(cib, Settings { now_s, zone, ..Settings::default() }, writers)
+    }
+
+    fn with_writers(cib: Document, options: Settings, mut writers: Writers) -> Result<Trial, Error> {
+        let played = play(Arc::new(cib), Injections::default(), &mut writers, Until::Rest, &options)?;
         Ok(Trial {
-            before,
-            state,
+            state: Document::clone(&played.state),
+            before: played.state,
             options,
             passing: Passing::default(),
+            writers,
             fenced: Vec::new(),
             left_running: Vec::new(),
         })
@@ -97,9 +116,22 @@ impl Trial {
     /// # Errors
     /// Also if an event names something that does not exist.
     pub fn settle(&mut self, injections: Injections) -> Result<bool, Error> {
-        let was = places(&self.cluster());
-        let mut played =
-            play(Arc::new(self.state.clone()), injections, self.options.now_s, self.options.zone)?;
+        self.run(injections, Until::Rest)
+    }
+
+    /// Runs the transitions for which a command would wait. Unlike [`Trial::settle`], it lets no delay of a node attribute
+    /// pass, so the command's next step may still withdraw that change.
+    ///
+    /// # Errors
+    /// If the document is not a CIB.
+    pub fn wait(&mut self) -> Result<bool, Error> {
+        self.run(Injections::default(), Until::Idle)
+    }
+
+    fn run(&mut self, injections: Injections, until: Until) -> Result<bool, Error> {
+        let cib = Arc::new(self.state.clone());
+        let was = places(&ClusterState::read(cib.clone(), &self.options));
+        let mut played = play(cib, injections, &mut self.writers, until, &self.options)?;
         self.state = Arc::unwrap_or_clone(played.state);
         self.fenced.extend(played.fenced);
         let is = places(&self.cluster());
@@ -114,15 +146,6 @@ impl Trial {
         let has_stopped = !played.passing.stopped.is_empty();
         self.passing.extend(played.passing);
         Ok(has_stopped)
-    }
-
-    /// Each resource with each node on which it did not run at first, and has been started and stopped since.
-    pub fn detours(&self) -> Vec<(String, String)> {
-        let was = places(&ClusterState::read(self.before.clone(), &self.options));
-        let is_new = |(resource, node): &&(String, String)| {
-            was.get(resource).is_none_or(|nodes| !nodes.contains_key(node))
-        };
-        self.passing.stopped.iter().filter(is_new).cloned().collect()
     }
 
     /// Shuts these nodes down cleanly: their resources move away first.
@@ -223,7 +246,7 @@ impl Trial {
         };
         let known: BTreeSet<String> = constraints(&self.state).into_iter().map(|(_, text)| text).collect();
         self.state = moved;
-        self.settle(Injections::default())?;
+        self.wait()?;
         for (id, text) in constraints(&self.state) {
             if !known.contains(&text) {
                 self.state.remove(id);
@@ -238,7 +261,7 @@ impl Trial {
     /// Also if nothing stops.
     pub fn stop_for_restart(&mut self, id: &str, disabled: Document) -> Result<(), Error> {
         self.state = disabled;
-        let has_stopped = self.settle(Injections::default())?;
+        let has_stopped = self.wait()?;
 
         // The result names the loop that holds up a stop.
         let is_stalled = !self.passing.stalled.is_empty();
@@ -271,27 +294,37 @@ impl Trial {
         scheduler::check_input(&self.state)?;
         let lacking =
             |cluster: &ClusterState| status::protection(cluster).filter(|found| found.remedy.is_some());
-        let was_lacking = lacking(&ClusterState::read(self.before.clone(), &self.options));
+        let before = ClusterState::read(self.before.clone(), &self.options);
+        let after = self.cluster();
+        let was_lacking = lacking(&before);
         // A fencing problem is relevant if a node is lost, or if the change has introduced it.
-        let protection = lacking(&self.cluster())
-            .filter(|lacks| !scenario.lost.is_empty() || was_lacking.as_ref() != Some(lacks));
+        let protection =
+            lacking(&after).filter(|lacks| !scenario.lost.is_empty() || was_lacking.as_ref() != Some(lacks));
         let helpers = &vip::helpers(&self.before) | &vip::helpers(&self.state);
-        let were_untied = ties::untied_in(&ClusterState::read(self.before.clone(), &self.options));
-        let mut untied = ties::untied_in(&self.cluster());
-        let mut found = predict_after(
-            self.passing,
-            &self.before,
-            self.state,
-            &scenario,
-            self.options.now_s,
-            self.options.zone,
-        )?;
+        let deleted_constraints = deleted_constraints(&self.before, &self.state);
+        let were_untied = ties::untied_in(&before);
+        let mut untied = ties::untied_in(&after);
+
+        let mut found =
+            predict_after(self.passing, self.writers, &before, self.state, &scenario, &self.options)?;
         found.fenced.splice(0..0, self.fenced);
         let is_left = |resource: &String| self.left_running.iter().any(|(left, _)| left == resource);
         found.changes.retain(|change| !(change.kind == Kind::Stop && is_left(&change.resource)));
 
         let obstacles = || found.changes.iter().filter_map(|change| change.obstacle.as_ref());
         untied.retain(|pair| !were_untied.contains(pair) || obstacles().any(|it| pair.explains(&it.kind)));
-        Ok(Outlook { scenario, found, protection, left_running: self.left_running, helpers, untied })
+        let left_running = self.left_running;
+        Ok(Outlook { scenario, found, protection, left_running, helpers, untied, deleted_constraints })
     }
+}
+
+fn deleted_constraints(before: &Document, after: &Document) -> Vec<String> {
+    let constraints: BTreeSet<&str> = constraint::all(after).map(|one| one.id()).collect();
+    let resources: BTreeSet<&str> = Resource::all(after).map(Resource::id).collect();
+    let deleted: BTreeSet<&str> =
+        Resource::all(before).map(Resource::id).filter(|id| !resources.contains(id)).collect();
+
+    let gone = constraint::all(before).filter(|one| !constraints.contains(one.id()));
+    let taken = gone.filter(|one| one.resources().any(|id| deleted.contains(id)));
+    taken.map(|one| one.id().to_string()).filter(|id| !id.starts_with(vip::CONSTRAINT_PREFIX)).collect()
 }

@@ -15,6 +15,7 @@ use xml::{Element, NodeId};
 use super::conditions::{self, enable, is_disabled};
 use super::reason::{self, ColocationOrigin, Fact, FactEffect, Failure, MissingPrimary, Reason, ReasonKind};
 use super::waits;
+use crate::writers::absent_writer;
 
 /// The cause of all bans that a clone imposes on an instance for one node.
 const NO_ROOM: &str = "no room for this instance";
@@ -180,7 +181,7 @@ fn of_location(state: &ClusterState, location: &Location, node: NodeIdx) -> Reas
             Some(Remedy::ClearResource(moved.into())),
         );
     }
-    let facts =
+    let mut facts =
         location.rule.map(|rule| rule_facts(state, rule, location.resource, node)).unwrap_or_default();
     let is_against = element.children().any(|rule| rule.attr("score").is_some_and(|it| it.starts_with('-')));
     if constraint.starts_with(CONSTRAINT_PREFIX)
@@ -210,7 +211,16 @@ fn of_location(state: &ClusterState, location: &Location, node: NodeIdx) -> Reas
         return Reason::new(&location.id, ReasonKind::Check(text), Some(Remedy::Manual(advice)));
     }
 
-    let remedy = if facts.is_empty() { Remedy::ShowConstraints } else { Remedy::ShowAttributes };
+    let mut remedy = if facts.is_empty() { Remedy::ShowConstraints } else { Remedy::ShowAttributes };
+    // No writer can run on an unusable node, and the reasons name that condition already.
+    let mut undefined = facts.iter().filter(|it| it.value.is_none() && state.node_state(node).is_available());
+    if let Some((fact, writer)) = undefined.find_map(|it| Some((it, absent_writer(state, &it.name, node)?))) {
+        let id = state.resource(writer).configured_id().to_string();
+        let enabling = is_disabled(state, writer).then(|| enable(state, writer)).flatten();
+        remedy = enabling.unwrap_or_else(|| Remedy::ExplainResource(id.clone()));
+        facts.push(Fact { effect: FactEffect::LacksWriter(id), ..fact.clone() });
+    }
+
     let kind =
         ReasonKind::Location { constraint, rule: location.rule.map(|_| location.id.to_string()), facts };
     Reason::new(&location.id, kind, Some(remedy))

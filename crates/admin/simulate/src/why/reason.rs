@@ -558,15 +558,21 @@ pub enum FactEffect {
     /// It makes this rule expression true.
     Satisfies(String),
     IsScore,
+    /// This resource would set it, but is not running on the node.
+    LacksWriter(String),
 }
 
 impl fmt::Display for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} is {} on {}", self.name, self.value.as_deref().unwrap_or("not defined"), self.node)?;
+        let Fact { name, node, .. } = self;
+        let value = self.value.as_deref().unwrap_or("not defined");
         match &self.effect {
-            FactEffect::Health => Ok(()),
-            FactEffect::Satisfies(expression) => write!(f, ", so '{expression}' is true"),
-            FactEffect::IsScore => write!(f, ", which is the score"),
+            FactEffect::Health => write!(f, "{name} is {value} on {node}"),
+            FactEffect::Satisfies(expression) => {
+                write!(f, "{name} is {value} on {node}, so '{expression}' is true")
+            }
+            FactEffect::IsScore => write!(f, "{name} is {value} on {node}, which is the score"),
+            FactEffect::LacksWriter(writer) => write!(f, "{writer}, which sets {name}, is not running there"),
         }
     }
 }

@@ -29,7 +29,7 @@ pub(super) fn covers(remedy: &Remedy) -> bool {
 
 /// The schedule after the commands. The cluster comes to rest after each, as it does when they are typed.
 pub(super) fn after(cib: &Document, settings: &Settings, commands: &[Remedy]) -> Result<Schedule, Error> {
-    let mut trial = Trial::new(cib.clone(), settings.now_s, settings.zone)?;
+    let mut trial = Trial::without_assumptions(cib.clone(), settings.now_s, settings.zone)?;
     let cluster = trial.cluster();
     let joining = cluster.nodes().filter(|(node, state)| node.is_cluster_node() && state.pending);
     let joining: Vec<String> = joining.map(|(node, _)| node.name.to_string()).collect();

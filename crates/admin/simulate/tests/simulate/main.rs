@@ -1,5 +1,6 @@
 //! `crm_simulate`, `relevo why` and `relevo what-if` on CIB documents.
 
+mod agents;
 mod dependencies;
 mod large;
 mod properties;

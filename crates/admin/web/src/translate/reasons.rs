@@ -30,6 +30,9 @@ impl Translate for Fact {
             FactEffect::Health => String::new(),
             FactEffect::Satisfies(expression) => format!(", por lo que se cumple '{expression}'"),
             FactEffect::IsScore => ", que es la puntuación".into(),
+            FactEffect::LacksWriter(writer) => {
+                return format!("{writer}, que define {}, no está en ejecución allí", self.name);
+            }
         };
         format!("{} {value} en {}{effect}", self.name, self.node)
     }

@@ -36,7 +36,24 @@ impl<'a> Relations<'a> {
                 all.join(id, template);
             }
         }
+        all.join_pings(&state.config.cib);
         all
+    }
+
+    /// A resource depends on the `ping` whose attribute one of its location rules reads.
+    fn join_pings(&mut self, cib: &'a xml::Document) {
+        let pings = cib_model::resource::Resource::all(cib).filter(|it| it.agent().kind == "ping");
+        for ping in pings {
+            let attribute = ping.parameter("name").unwrap_or("pingd");
+            for location in cib.root_element().descendants().filter(|it| it.name() == "rsc_location") {
+                let mut names = location
+                    .descendants()
+                    .filter_map(|it| it.attr("attribute").or(it.attr("score-attribute")));
+                if let Some(reader) = location.attr("rsc").filter(|_| names.any(|name| name == attribute)) {
+                    self.join(reader, ping.id());
+                }
+            }
+        }
     }
 
     fn leader<'b>(&self, mut id: &'b str) -> &'b str
@@ -169,6 +186,19 @@ fn check(cases: &Cases) -> Findings {
         }
     }
     findings
+}
+
+#[test]
+fn a_ping_is_related_only_to_the_readers_of_its_attribute() {
+    let cib = "<cib><configuration><resources><primitive id='gw' type='ping'/></resources><constraints>\
+        <rsc_location rsc='reader'><rule><expression attribute='pingd'/></rule></rsc_location>\
+        <rsc_location rsc='other'><rule><expression attribute='rack'/></rule></rsc_location>\
+        </constraints></configuration></cib>";
+    let cib = xml::Document::parse(cib).unwrap();
+    let mut relations = Relations::default();
+    relations.join_pings(&cib);
+    assert_eq!(relations.leader("reader"), relations.leader("gw"));
+    assert_ne!(relations.leader("other"), relations.leader("gw"));
 }
 
 #[test]
