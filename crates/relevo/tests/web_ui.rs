@@ -572,7 +572,9 @@ fn a_preview_matches_the_result_and_has_a_reason() {
     for (command, node) in REHEARSED {
         rehearse(command, node);
     }
-    says("relevo what-if -- pcs resource move CLUSTER_IP", "CLUSTER_IP restarts on nodo2");
+    for program in ["relevo what-if -- pcs", "pcs"] {
+        c.refused(&format!("{program} resource move CLUSTER_IP"), "might move again");
+    }
     c.ok("nodo1", "crm_resource --fail -r CLUSTER_IP -N nodo2.example.com");
     is_on("nodo1");
     const ON_A_TERMINAL: &str = "script -qec 'crm_mon -1' /dev/null";

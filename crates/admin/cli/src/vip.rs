@@ -521,6 +521,22 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String], needs_cluste
     execute(context, call, plan, Detail::Commands, None)
 }
 
+/// What a plan does to the resources, unless it merely starts new ones, which its notes say already.
+fn effects(context: &mut Context<'_>, plan: &vip::Plan) -> Vec<String> {
+    let Some(forecast) = vip::predict(&mut context.env(), plan) else { return Vec::new() };
+    let outlook = match forecast.outlook {
+        Ok(outlook) => outlook,
+        Err(why) => return vec![format!("The effect on resources cannot be predicted: {why}.")],
+    };
+
+    let is_update =
+        context.load().is_ok_and(|cib| plan.ids.iter().any(|id| cib_model::vip::find(&cib, id).is_some()));
+    let only_starts = outlook.found.changes.iter().all(|it| it.kind == simulate::what_if::Kind::Start);
+    let mut lines = if is_update || !only_starts { outlook.lines() } else { Vec::new() };
+    lines.extend(forecast.outcome.err().map(|error| format!("A step would fail: {error}")));
+    lines
+}
+
 fn remove(context: &mut Context<'_>, call: &Call) -> Outcome {
     if cib_model::vip::all(&context.load()?).iter().any(|vip| Request::of(vip).is_fast) {
         // The other nodes are needed only to restore the token timeout, and the operation warns if it cannot.
@@ -611,6 +627,7 @@ fn execute(
             lines.extend(plan.steps.iter().map(|step| format!("  {step}")));
         }
         lines.extend(plan.notes.iter().cloned());
+        lines.extend(effects(context, &plan));
     }
     if call.is_json() {
         context.info(lines.join("\n"));

@@ -1,14 +1,9 @@
 //! The questions to the scheduler: `relevo why`, `what-if` and `failover-time`.
 
-use std::fs::OpenOptions;
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::PathBuf;
-use std::process::{self, Stdio};
 use std::time::Duration;
 
 use base::ExitCode;
-use simulate::what_if::{Error, Scenario, failover, live_quorum};
+use simulate::what_if::{Scenario, failover, live_quorum};
 use tools::session::query_cib;
 
 use crate::definition::{Command, Form, JSON, Opt};
@@ -131,7 +126,7 @@ fn what_if(call: &Call) -> Exit {
     let programs = simulate::what_if::Programs {
         live: &|| query_cib("relevo what-if"),
         keeps_quorum: &live_quorum,
-        pcs: &after_pcs,
+        pcs: &pcs::simulate,
     };
     Ok(ExitCode(simulate::what_if::main(args, &programs)))
 }
@@ -178,50 +173,4 @@ fn outages() -> Vec<failover::Outage> {
     }
     found.retain(|outage| !outage.resource.is_empty());
     found.split_off(found.len().saturating_sub(OUTAGES_MAX))
-}
-
-/// Runs a pcs command on a copy of the CIB. With `-f`, pcs refuses every command that would change anything else.
-fn after_pcs(cib: &xml::Document, words: &[String]) -> Result<xml::Document, Error> {
-    let command = words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
-    if pcs::router::refuses_file(words) {
-        return Err(Error::NeedsCluster { command });
-    }
-    let copy = Copy::new(&cib.to_text()).map_err(Error::Copy)?;
-    let run = || {
-        let arguments = [&["-f".to_string(), copy.0.display().to_string()], words].concat();
-        let input = sys::arguments::encode(&arguments)?;
-        let mut pcs = process::Command::new(sys::child::own_program());
-        pcs.args(["pcs", sys::arguments::FROM_STDIN]).stdin(Stdio::piped());
-        let mut pcs = pcs.stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
-        pcs.stdin.take().map_or(Ok(()), |mut stdin| stdin.write_all(&input))?;
-        pcs.wait_with_output()
-    };
-    let done = run().map_err(Error::Spawn)?;
-    if !done.status.success() {
-        return Err(Error::PcsFailed {
-            command,
-            output: String::from_utf8_lossy(&done.stderr).trim().to_string(),
-        });
-    }
-    Ok(xml::Document::parse_bytes(&std::fs::read(&copy.0).map_err(Error::Copy)?)?)
-}
-
-/// A private temporary file, deleted when dropped.
-struct Copy(PathBuf);
-
-impl Copy {
-    fn new(text: &str) -> std::io::Result<Copy> {
-        let name = format!("relevo-what-if-{}-{}.xml", std::process::id(), sys::clock::now_s());
-        let path = std::env::temp_dir().join(name);
-        // `create_new` does not follow a symbolic link that somebody has placed there.
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
-        let copy = Copy(path);
-        file.write_all(text.as_bytes()).map(|()| copy)
-    }
-}
-
-impl Drop for Copy {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_file(&self.0);
-    }
 }

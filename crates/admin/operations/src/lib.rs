@@ -59,23 +59,24 @@ impl Operation {
         )
     }
 
-    /// Whether it has no effect outside the CIB, so that it is safe to run on a copy.
-    pub fn changes_only_cib(&self) -> bool {
-        use {NodeOperation as N, ResourceOperation as R};
+    /// Whether a dry run of it is quick and shows its effect on the resources.
+    pub fn has_dry_run(&self) -> bool {
+        use NodeOperation as N;
         match self {
-            Self::Resource(_, operation) => {
-                !matches!(operation, R::Restart | R::Move { .. } | R::CleanUp { .. } | R::Refresh { .. })
-            }
             Self::Node(_, operation) => matches!(
                 operation,
                 N::Standby(_)
+                    | N::Drain
                     | N::Maintenance(_)
                     | N::SetAttributes(_)
                     | N::SetUtilization(_)
                     | N::AddFencingLevel { .. }
                     | N::RemoveFencingLevel { .. }
             ),
-            Self::Constraint(_)
+            Self::Resource(..)
+            | Self::MoveVirtualIp { .. }
+            | Self::RemoveVirtualIp(_)
+            | Self::Constraint(_)
             | Self::Acl(_)
             | Self::AddNotification { .. }
             | Self::RemoveNotification(_)
@@ -93,8 +94,6 @@ impl Operation {
             Self::Cluster(_)
             | Self::Local(_)
             | Self::TestFenceDevice(_)
-            | Self::MoveVirtualIp { .. }
-            | Self::RemoveVirtualIp(_)
             | Self::TestNotification(_)
             | Self::PropertyDefinitions => false,
         }

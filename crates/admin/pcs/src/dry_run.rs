@@ -3,10 +3,14 @@
 use std::io::IsTerminal;
 
 use crate::context::Context;
-use crate::report::{Failure, Message, Outcome, Sink};
-use admin::dry_run::{Copy, Step, instead, take};
+use crate::report::{Failure, Kept, Message, Outcome, Sink, Stream};
+use admin::dry_run::{Copy, Simulated, Step, instead, take};
+use pacemaker_client::Place;
+use simulate::what_if::{self, Trial};
 
 pub(crate) const OPTION: &str = "--dry-run";
+/// The commands that wait for the cluster between their changes of the CIB, and need nothing else from it.
+const STEPWISE: [&str; 4] = ["resource move", "resource restart", "resource delete", "resource remove"];
 
 /// The command line without the option, if it has it. The option counts even where another option would take it as its
 /// value, because a user who types it expects that nothing is changed.
@@ -87,13 +91,41 @@ pub(crate) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     notes.refusal.map_or(outcome, |refusal| Err(refusal.into()))
 }
 
+/// Runs a command on a simulated cluster, for `relevo what-if`.
+///
+/// # Errors
+/// If the command fails, or needs more of a cluster than its CIB.
+pub fn simulate(trial: &mut Trial, words: &[String]) -> Result<(), what_if::Error> {
+    let command = words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
+    // Any other command would consult this host or its peers, which need not belong to the simulated cluster.
+    let place = match crate::router::command_in(words) {
+        Some(found) if STEPWISE.contains(&found.path) => Place::Live,
+        Some(found) if !found.options.contains(&"-f") => {
+            return Err(what_if::Error::NeedsCluster { command });
+        }
+        _ => Place::File("(simulation)".into()),
+    };
+
+    let mut messages = Kept::default();
+    let cluster = Simulated { trial, place };
+    let (status, _) = take(|| crate::run_on(Some(cluster), words, crate::local::paths(), &mut messages));
+    if status == 0 {
+        return Ok(());
+    }
+
+    let written = messages.0.into_iter().filter_map(|message| message.written(false));
+    let errors: Vec<String> =
+        written.filter(|(stream, _)| *stream == Stream::Error).map(|(_, text)| text).collect();
+    Err(what_if::Error::PcsFailed { command, output: errors.join("\n").trim().to_string() })
+}
+
 /// The steps in their order, under the names of their hosts.
 fn steps(steps: &[Step]) -> Vec<String> {
     let mut lines = Vec::new();
     for together in steps.chunk_by(|one, next| one.hosts == next.hosts) {
         lines.extend(together.first().map(|step| match step.hosts.as_slice() {
             [] => "On this host:".to_string(),
-            hosts => format!("On {}:", simulate::what_if::list(hosts)),
+            hosts => format!("On {}:", what_if::list(hosts)),
         }));
         lines.extend(together.iter().map(|step| format!("  {}", step.text)));
     }

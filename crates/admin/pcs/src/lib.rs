@@ -24,10 +24,12 @@ pub mod words;
 
 use std::ffi::OsString;
 
+use admin::dry_run::Simulated;
 use admin::store::{FileStore, NewFileStore, Store};
 use admin::{Paths, Report, live};
 use context::Context;
 use dialect::Dialect;
+pub use dry_run::simulate;
 use options::OptionError;
 use pacemaker_client::Place;
 use report::{CLOSING, Console, Failure, Message, Sink};
@@ -69,7 +71,17 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
 }
 
 /// Runs one command line against the given files and sink; returns the exit status.
-pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
+pub fn run(arguments: &[String], paths: Paths, sink: &mut dyn Sink) -> i32 {
+    run_on(None, arguments, paths, sink)
+}
+
+/// A `simulated` cluster takes the place of the one that the command line chooses.
+fn run_on(
+    simulated: Option<Simulated<'_>>,
+    arguments: &[String],
+    mut paths: Paths,
+    sink: &mut dyn Sink,
+) -> i32 {
     let arguments = &old_spellings::translate(arguments, sink);
     let tried = dry_run::without_option(arguments);
     let (mut options, mut words) = match options::split(tried.as_deref().unwrap_or(arguments), sink) {
@@ -101,7 +113,9 @@ pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
     if let Some(conf) = options.value("--corosync_conf") {
         paths.corosync_conf = conf.into();
     }
+    let is_simulated = simulated.is_some();
     let store: Box<dyn Store> = match Place::chosen(options.file().map(AsRef::as_ref)) {
+        _ if let Some(simulated) = simulated => Box::new(simulated),
         Ok(Place::Live) => Box::new(live::LiveStore::default()),
         Ok(Place::File(path)) if options.file().is_some() && !path.exists() => {
             let text = format!("'{}' does not exist: starting with an empty configuration", path.display());
@@ -126,7 +140,7 @@ pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
         options.give(dry_run::OPTION, "");
     }
     let mut context = Context { options, paths, store, sink, command: "" };
-    if let Some(status) = local::delegate(&context.options.clone(), &words, &mut context) {
+    if !is_simulated && let Some(status) = local::delegate(&context.options.clone(), &words, &mut context) {
         return status;
     }
     let carry_out = if tried.is_some() { dry_run::run } else { router::run };

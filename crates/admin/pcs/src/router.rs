@@ -195,11 +195,10 @@ pub fn command(path: &str) -> Option<&'static Command> {
     commands().find(|command| command.path == path)
 }
 
-/// Whether this command line names a command that does not accept `-f`.
-pub fn refuses_file(arguments: &[String]) -> bool {
-    let parsed = crate::options::split(arguments, &mut crate::report::Kept::default());
-    let command = parsed.ok().and_then(|(_, words)| find(&words));
-    command.is_some_and(|(command, _)| !command.options.contains(&"-f"))
+/// The command that a command line names.
+pub(crate) fn command_in(arguments: &[String]) -> Option<&'static Command> {
+    let (_, words) = crate::options::split(arguments, &mut crate::report::Kept::default()).ok()?;
+    find(&words).map(|(command, _)| command)
 }
 
 /// Refuses arguments for a command that takes none, because it would then do more than the user asked for.

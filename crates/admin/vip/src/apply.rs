@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use admin::cluster::{self, ConfigUpdate, Setup, Startup, Target, conf};
+use admin::dry_run::{self, Forecast};
 use admin::procedure::{self, ProcedureReport, attempt, without};
 use admin::resource::{self, Delete, State};
 use admin::store::Purpose;
@@ -84,6 +85,29 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan, detail: Detail) -> Result<(), Error
     }
 
     if plan.keeps_this_host() { without(env, is_detail, |env| env.wait(SETTLE)) } else { Ok(()) }
+}
+
+/// What the steps that change the CIB would do to the resources. `None` if there are none, or if other steps change the nodes
+/// or what runs on them first.
+pub fn predict(env: &mut Env<'_>, plan: &Plan) -> Option<Forecast> {
+    let mut steps = Vec::new();
+    for step in &plan.steps {
+        match step {
+            Step::Edit(_) | Step::AwaitChecks(_) | Step::AwaitStart(_) | Step::Delete(_) => {
+                steps.push(step.clone())
+            }
+            Step::SetTotem { .. } => {}
+            _ => return None,
+        }
+    }
+    if steps.is_empty() {
+        return None;
+    }
+
+    // The warnings are given when the steps run.
+    let mut reports = Vec::new();
+    let env = &mut Env { force: Force::default(), ..env.reporting_to(&mut reports) };
+    Some(dry_run::predict(env, |env| run_all(env, &steps, Detail::Brief, &mut Vec::new())))
 }
 
 fn change_nodes(env: &mut Env<'_>, steps: &[Step], detail: Detail) -> Result<(), Error> {
@@ -219,6 +243,8 @@ fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
         Step::ChangeNodes(change) => change.run(env),
         Step::SetTotem { options, .. } => set_totem(env, options),
         Step::Edit(edit) => save(env, &[edit]).map(drop),
+        // The outlook says which results it assumes, and what does not start.
+        Step::AwaitChecks(_) | Step::AwaitStart(_) if dry_run::is_on() => env.wait(SETTLE),
         Step::AwaitChecks(checks) => {
             env.wait(SETTLE)?;
             await_checks(env, checks)

@@ -35,13 +35,13 @@ pub mod survey;
 mod tests;
 
 pub use agents::vip_notify::Role;
-pub use apply::{Detail, apply};
+pub use apply::{Detail, apply, predict};
 pub use claim::Claim;
 pub use conversion::plan_conversion;
 pub use manage::{VirtualIp, list, move_to, remove};
 pub use members::{NodeChange, RemovalReport};
 pub use plan::{Plan, plan};
-pub use preference::{set_override, undo_move};
+pub use preference::undo_move;
 pub use quorum::QuorumRule;
 pub use request::{CheckOptions, Millis, Request};
 pub use site::SiteReport;

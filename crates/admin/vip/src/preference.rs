@@ -35,7 +35,7 @@ pub(super) fn of_later(index: usize, count: usize) -> String {
 }
 
 /// Gives the first preferred node of a virtual IP its score with or without an override.
-pub fn set_override(cib: &mut Document, id: &str, is_overridden: bool) {
+pub(super) fn set_override(cib: &mut Document, id: &str, is_overridden: bool) {
     let Some(vip) = vip::find(cib, id).filter(|vip| vip.preferred_node().is_some()) else { return };
     if vip.overridden_preference().is_some() == is_overridden {
         return;

@@ -293,7 +293,7 @@ fn an_update_keeps_the_override_of_a_move_unless_another_node_becomes_the_first(
     add(&mut cib, &with("a,b", "pidof web"));
     assert_eq!(overridden(&cib), None);
 
-    super::set_override(&mut cib, "vip", true);
+    super::preference::set_override(&mut cib, "vip", true);
     add(&mut cib, &with("a,c,b", "pidof proxy"));
     assert_eq!(overridden(&cib).as_deref(), Some("a"));
     assert_eq!(Request::of(&vip::all(&cib)[0]).preferred(), ["a", "c", "b"]);

@@ -66,6 +66,16 @@ pub fn abandoned(l: Language, outlook: &Outlook, deleted: &[String]) -> Vec<Effe
     deleted.iter().filter(|id| !stops(id)).map(warning).collect()
 }
 
+/// In place of the effects, for a user who may not see all that they depend on.
+pub fn hidden_effects(l: Language) -> Effect {
+    let text = say!(
+        l,
+        "The effect on resources cannot be predicted, because ACLs allow you to read only part of the configuration.",
+        "No se puede predecir el efecto sobre los recursos, porque las ACL solo le permiten leer parte de la configuración."
+    );
+    Effect::new(text, true)
+}
+
 /// The warning of any preview while these nodes await fencing, which the prediction assumes to have succeeded.
 pub fn pending_fencing(l: Language, nodes: &[String]) -> Option<Effect> {
     if nodes.is_empty() {
@@ -136,6 +146,14 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
         let is_loss = change.to.is_empty() && !change.from.is_empty() && change.kind != Kind::Demote;
         let text = format!("{}{}.", change.text(l), reason.unwrap_or_default());
         effects.push(Effect { text, is_loss, gist: Some(change.text(l)) });
+    }
+    for (id, node) in &outlook.left_running {
+        let text = say!(
+            l,
+            "{id} is unmanaged: it keeps running on {node} without cluster control.",
+            "{id} no está gestionado: sigue en ejecución en {node} sin el control del clúster."
+        );
+        effects.push(Effect::new(text, true));
     }
     if changes.is_empty() {
         effects.push(Effect::new(

@@ -28,7 +28,9 @@ mod tests;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
-pub use effects::{Effect, Plan, abandoned, effects, failed_check, failed_checks, pending_fencing};
+pub use effects::{
+    Effect, Plan, abandoned, effects, failed_check, failed_checks, hidden_effects, pending_fencing,
+};
 pub use form::Form;
 pub use graph::prepare_graph;
 pub use job::{Job, Progress};

@@ -5,12 +5,13 @@ use base::iso8601::Zone;
 use cib::{Operation, Request};
 use pacemaker_client::Place;
 use simulate::inject::Injections;
-use simulate::what_if::{Scenario, Trial};
+use simulate::what_if::{Outlook, Scenario, Trial};
 use xml::Document;
 
 use super::notes::{self, Event};
 use crate::quorum_state::QuorumState;
 use crate::store::{CLIENT, Store, StoreError};
+use crate::{Env, Error};
 
 pub struct Copy<'a> {
     real: &'a mut dyn Store,
@@ -24,7 +25,7 @@ pub struct Copy<'a> {
 
 /// Why the effect of a command on resources cannot be predicted.
 #[derive(Debug, thiserror::Error)]
-enum Unpredictable {
+pub enum Unpredictable {
     #[error(
         "ACLs allow you to read only part of the configuration. Your write permissions are not checked either"
     )]
@@ -35,6 +36,28 @@ enum Unpredictable {
     Store(StoreError),
     #[error(transparent)]
     Simulation(#[from] simulate::what_if::Error),
+}
+
+/// What a dry run of an operation has found.
+#[derive(Debug)]
+pub struct Forecast {
+    /// How the operation would end.
+    pub outcome: Result<(), Error>,
+    /// What the cluster would have done by then, and would go on to do.
+    pub outlook: Result<Outlook, Unpredictable>,
+}
+
+/// Makes a dry run of an operation. The store of `env` is only read.
+pub fn predict(env: &mut Env<'_>, operation: impl FnOnce(&mut Env<'_>) -> Result<(), Error>) -> Forecast {
+    let mut copy = Copy::of(&mut *env.store);
+    let mut trying = Env {
+        force: env.force.clone(),
+        request_timeout_s: env.request_timeout_s,
+        is_strict: env.is_strict,
+        ..Env::new(env.paths, &mut copy, &mut *env.reporter)
+    };
+    let (outcome, notes) = notes::take(|| operation(&mut trying));
+    Forecast { outcome: notes.refusal.map_or(outcome, Err), outlook: copy.outlook(&notes.events) }
 }
 
 fn trial_of(cib: Document) -> Result<Trial, Unpredictable> {
@@ -128,10 +151,7 @@ impl Store for Copy<'_> {
 
     fn wait_idle(&mut self, limit_s: Option<u64>) -> Result<(), StoreError> {
         match &mut self.trial {
-            Some(trial) => trial
-                .settle(Injections::default())
-                .map(drop)
-                .map_err(|error| StoreError::Unreadable(error.to_string())),
+            Some(trial) => trial.wait().map_err(|error| StoreError::Unreadable(error.to_string())),
             None if notes::has_skipped() => Ok(()),
             None => self.real.wait_idle(limit_s),
         }
@@ -164,7 +184,7 @@ impl<'a> Copy<'a> {
             return lines;
         }
         match self.outlook(events) {
-            Ok(outlook) => lines.extend(outlook),
+            Ok(outlook) => lines.extend(outlook.lines()),
             Err(why) => lines.push(format!("The effect on resources cannot be predicted: {why}.")),
         }
         let title = match self.place().path() {
@@ -174,7 +194,7 @@ impl<'a> Copy<'a> {
         [title].into_iter().chain(lines.iter().map(|line| format!("  {line}"))).collect()
     }
 
-    fn outlook(&mut self, events: &[Event]) -> Result<Vec<String>, Unpredictable> {
+    fn outlook(&mut self, events: &[Event]) -> Result<Outlook, Unpredictable> {
         let mut trial = match self.trial.take() {
             Some(trial) => trial,
             None => trial_of(self.load().map_err(|error| match error {
@@ -234,7 +254,7 @@ impl<'a> Copy<'a> {
             trial.join(joining)?;
         }
         let keeps_quorum = lost.is_empty() || (cluster.config.options.has_quorum && keeps_quorum(&lost));
-        Ok(trial.finish(Scenario { lost, keeps_quorum, failed: Vec::new() })?.lines())
+        Ok(trial.finish(Scenario { lost, keeps_quorum, failed: Vec::new() })?)
     }
 }
 

@@ -1,5 +1,7 @@
 //! Dry runs: an operation runs with all its checks, but each effect is recorded instead of performed.
 //!
+//! Every preview of an operation is a dry run of it, so each step is played on the result of the last.
+//!
 //! Operations have effects only through these modules; `clippy.toml` forbids any other way.
 //!
 //! | effect | place | in a dry run |
@@ -14,6 +16,8 @@ pub mod calls;
 mod copy;
 pub mod lines;
 mod notes;
+mod simulated;
 
-pub use copy::{Copy, accepted};
+pub use copy::{Copy, Forecast, Unpredictable, accepted, predict};
 pub use notes::{Event, Notes, Step, expect, has_skipped, instead, is_on, note, postpone, take};
+pub use simulated::Simulated;

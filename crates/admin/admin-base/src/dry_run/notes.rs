@@ -52,11 +52,11 @@ thread_local! {
     static NOTES: RefCell<Option<Notes>> = const { RefCell::new(None) };
 }
 
-/// Runs `work` as a dry run.
+/// Runs `work` as a dry run. One that is in progress continues afterwards, with its own notes.
 pub fn take<T>(work: impl FnOnce() -> T) -> (T, Notes) {
-    NOTES.set(Some(Notes::default()));
+    let outer = NOTES.replace(Some(Notes::default()));
     let result = work();
-    (result, NOTES.take().unwrap_or_default())
+    (result, NOTES.replace(outer).unwrap_or_default())
 }
 
 fn with<T>(work: impl FnOnce(&mut Notes) -> T) -> Option<T> {

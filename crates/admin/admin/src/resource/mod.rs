@@ -49,7 +49,6 @@ pub use manage::{Manage, ManageReport, manage, unmanage};
 pub use meta::{KNOWN_META, MetaReport, MetaScope, UpdateMeta, set_utilization, unknown_meta, update_meta};
 pub use moving::{
     Clear, Expiry, Move, MoveAutoclean, MoveReport, Rules, ban, clear, move_autoclean, move_with_constraint,
-    simulate_move,
 };
 pub use operation::{
     NewOperation, OperationReport, add_operation, remove_operation_by_id, remove_operations, update_operation,

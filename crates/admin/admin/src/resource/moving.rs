@@ -394,14 +394,6 @@ pub fn move_autoclean(env: &mut Env<'_>, request: &MoveAutoclean) -> Result<(), 
     wait_until(env, wait, id, |after| has_moved(&plan.from, after, node))
 }
 
-/// Makes the checks of [`move_autoclean`], and returns the CIB with the temporary constraint. Nothing is changed.
-///
-/// # Errors
-/// If validation fails, or the resource would not move or would move back.
-pub fn simulate_move(env: &mut Env<'_>, cib: &Document, request: &MoveAutoclean) -> Result<Document, Error> {
-    plan_move(env, cib, request).map(|(_, moved)| moved)
-}
-
 fn plan_move<'a>(
     env: &mut Env<'_>,
     before: &Document,

@@ -87,7 +87,7 @@ fn preview_request(shown: &Observed, panel: &Panel, language: Language) -> Optio
             WorkerRequest::PlanProtection(request, language)
         }
         Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))) => {
-            WorkerRequest::PlanVirtualIp(request)
+            WorkerRequest::PlanVirtualIp(request, language)
         }
         _ => WorkerRequest::Preview(panel.preview(running(shown))?, force(&panel.form), language),
     })
@@ -180,13 +180,10 @@ fn show_preview(
     result: Value,
 ) -> serde_json::Result<()> {
     panel.stage = match request {
-        WorkerRequest::PlanVirtualIp(_) => {
-            let plan: Plan = serde_json::from_value(result)?;
-            let stage = if plan.steps.is_empty() {
-                Stage::NothingToDo
-            } else {
-                Stage::Ready { command, effects: None }
-            };
+        WorkerRequest::PlanVirtualIp(..) => {
+            let (plan, effects): (Plan, _) = serde_json::from_value(result)?;
+            let stage =
+                if plan.steps.is_empty() { Stage::NothingToDo } else { Stage::Ready { command, effects } };
             panel.plan = Some(plan);
             stage
         }

@@ -71,8 +71,10 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         Operation::SetOperationDefaults(pairs) => {
             defaults::update(env, defaults::Section::Operations, &Pairs(pairs))
         }
-        // A preview works on a copy of the CIB, and sends nothing.
-        Operation::AddNotification { id, channel, options, is_tested: true } if env.store.is_live() => {
+        // A preview sends nothing.
+        Operation::AddNotification { id, channel, options, is_tested: true }
+            if env.store.is_live() && !admin::dry_run::is_on() =>
+        {
             admin::notification::add_tested(env, Some(&id), &channel, &options).map(drop)
         }
         Operation::AddNotification { id, channel, options, .. } => {
@@ -203,10 +205,6 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
     }
 }
 
-pub(super) fn drain(env: &mut Env<'_>, node: String, is_dry_run: bool) -> Result<(), Error> {
-    maintenance::drain(env, &Drain { node, may_stop: Vec::new(), timeout_s: DRAIN_TIMEOUT_S, is_dry_run })
-}
-
 fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<(), Error> {
     use NodeOperation as N;
     let names = vec![name.clone()];
@@ -218,7 +216,11 @@ fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<
     };
     match operation {
         N::Standby(enabled) => node::set_mode(env, &mode(node::Mode::Standby, enabled, names)),
-        N::Drain => drain(env, name, false),
+        N::Drain => {
+            let request =
+                Drain { node: name, may_stop: Vec::new(), timeout_s: DRAIN_TIMEOUT_S, is_dry_run: false };
+            maintenance::drain(env, &request)
+        }
         N::UndoDrain => {
             // The probes precede the change of the CIB, so they must not run for a user whose ACLs forbid that change.
             super::preview::require_accepted(env, Operation::Node(name.clone(), N::Standby(false)))?;

@@ -1,15 +1,12 @@
-//! Predicts the effect of an operation: runs it on a copy of the CIB, and asks the scheduler.
+//! Predicts the effect of an operation by a dry run of it, and that of a node's departure by a simulation.
 
-use admin::fence_lint;
+use admin::dry_run::{self, Forecast, Unpredictable};
 use admin::store::{MemoryStore, Store, StoreError};
-use admin::{Env, Error, ForceFlag, reports, resource};
+use admin::{Env, Error, reports, resource};
 use base::iso8601::Zone;
-use cib_model::nvset;
-use cib_model::resource::{self as model, Resource};
-use cib_model::vip;
-use operations::{NodeOperation, Operation, Preview, ResourceOperation};
+use operations::{Operation, Preview};
 use pacemaker_client::Place;
-use simulate::what_if::{self, Outlook, Scenario, Trial, live_quorum};
+use simulate::what_if::{self, Kind, Outlook, Scenario, live_quorum};
 use web::{Effect, Language};
 use xml::Document;
 
@@ -17,12 +14,12 @@ use super::{execute, undo};
 
 reports! {
     enum PreviewReport {
-        FencingMisconfigured { finding: String } = Other("{finding}"),
         SimulationFailed { reason: String } = Other("{reason}"),
+        Stalled { change: String } = Other("{change}"),
     }
 }
 
-fn failed(error: what_if::Error) -> Error {
+fn failed(error: impl std::fmt::Display) -> Error {
     Error::failed(PreviewReport::SimulationFailed { reason: error.to_string() })
 }
 
@@ -49,27 +46,8 @@ pub(super) fn require_accepted(env: &mut Env<'_>, operation: Operation) -> Resul
     execute::run(&mut Env::new(env.paths, &mut copy, &mut *env.reporter), operation).map(drop)
 }
 
-/// The CIB of the trial after a change. The store of `env` is not touched.
-fn changed<T>(
-    env: &mut Env<'_>,
-    trial: &Trial,
-    change: impl FnOnce(&mut Env<'_>) -> Result<T, Error>,
-) -> Result<Document, Error> {
-    let mut copy = CheckedCopy(MemoryStore(trial.cib().clone()));
-    change(&mut Env {
-        force: env.force.clone(),
-        is_strict: env.is_strict,
-        ..Env::new(env.paths, &mut copy, &mut *env.reporter)
-    })?;
-    for finding in fence_lint::new_findings(trial.cib(), &copy.0.0, env.paths) {
-        env.warn(PreviewReport::FencingMisconfigured { finding });
-    }
-    Ok(copy.0.0)
-}
-
 /// The preview as sentences.
 pub(super) fn effects(env: &mut Env<'_>, subject: Preview, language: Language) -> Result<Vec<Effect>, Error> {
-    let cib = snapshot::secrets::masked(env.load()?.into());
     let checkpoint = match &subject {
         Preview::Operation(Operation::RestoreCheckpoint(number) | Operation::Undo(number)) => {
             Some(number.clone())
@@ -78,12 +56,9 @@ pub(super) fn effects(env: &mut Env<'_>, subject: Preview, language: Language) -
     };
 
     let outlook = simulate(env, subject)?;
-    let unfenced = resource::forecast::pending(&env.load()?)?.fenced;
-    let mut effects = Vec::from_iter(web::pending_fencing(language, &unfenced));
-    effects.extend(web::failed_checks(language, &outlook, &cib));
-    effects.extend(web::effects(language, &outlook));
+    let mut effects = sentences(env, outlook.as_ref(), language)?;
 
-    if let Some(number) = checkpoint {
+    if let Some((number, outlook)) = checkpoint.zip(outlook) {
         let live = env.load()?;
         let old = admin::checkpoint::read(env.paths, &number)?;
         effects.extend(web::abandoned(language, &outlook, &admin::checkpoint::deleted_services(&old, &live)));
@@ -94,97 +69,85 @@ pub(super) fn effects(env: &mut Env<'_>, subject: Preview, language: Language) -
     Ok(effects)
 }
 
-fn simulate(env: &mut Env<'_>, subject: Preview) -> Result<Outlook, Error> {
-    let mut trial = Trial::new(env.load()?, sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s))
-        .map_err(failed)?;
-    let mut scenario = Scenario::default();
-    match subject {
-        Preview::NodeLoss(node) => scenario.lost.push(node),
-        Preview::Operation(operation) => apply(env, &mut trial, operation)?,
+/// The plan of `relevo vip add`, and its effects unless it changes the nodes.
+pub(super) fn virtual_ip(
+    env: &mut Env<'_>,
+    request: &vip::Request,
+    language: Language,
+) -> Result<(web::Plan, Option<Vec<Effect>>), Error> {
+    let plan = vip::plan(env, request)?;
+    plan.require_confirmed()?;
+    plan.require_steps_or_all_nodes()?;
+
+    let mut effects = None;
+    if let Some(forecast) = vip::predict(env, &plan) {
+        let outlook = outlook_of(env, forecast)?;
+        effects = Some(sentences(env, outlook.as_ref(), language)?);
     }
-    let live: Option<what_if::LiveQuorum<'_>> = env.store.is_live().then_some(&live_quorum);
-    trial.finish_with_loss(scenario, live).map_err(failed)
+    let steps = plan.steps.iter().map(ToString::to_string).collect();
+    Ok((web::Plan { steps, notes: plan.notes }, effects))
 }
 
-/// A deletion first stops its resources, and the cluster may move others at both steps. Simulates the first step, and returns
-/// the configuration of `deleted` with the resulting status.
-fn stop_first(trial: &mut Trial, mut deleted: Document) -> Result<Document, Error> {
-    let mut disabled = trial.cib().clone();
-    let primitives = Resource::all(&disabled).filter(|it| it.is(model::Kind::Primitive));
-    let doomed: Vec<_> =
-        primitives.filter(|it| Resource::find(&deleted, it.id()).is_none()).map(Resource::node).collect();
-    nvset::set_meta_of_all(&mut disabled, doomed, "target-role", "Stopped");
-    trial.replace(disabled);
-    trial.settle(Default::default()).map_err(failed)?;
-
-    let status = |cib: &Document| cib.child(cib.root(), "status");
-    if let Some((target, source)) = status(&deleted).zip(status(trial.cib())) {
-        deleted.overwrite(target, trial.cib(), source);
-    }
-    Ok(deleted)
-}
-
-/// Makes the checks of the move of a virtual IP, and returns the resource that its other parts follow; `None` if it is on that
-/// node already.
-fn leader_to_move(env: &mut Env<'_>, id: &str, node: Option<&str>) -> Result<Option<String>, Error> {
+fn sentences(env: &mut Env<'_>, outlook: Option<&Outlook>, language: Language) -> Result<Vec<Effect>, Error> {
+    let Some(outlook) = outlook else { return Ok(vec![web::hidden_effects(language)]) };
     let cib = env.load()?;
-    let mut copy = MemoryStore(cib.clone());
-    let env = &mut Env::new(env.paths, &mut copy, &mut *env.reporter);
 
-    // On a copy, a move that has passed its checks fails only for lack of a cluster.
-    let Err(error) = ::vip::move_to(env, id, node) else { return Ok(None) };
-    if env.need_live().err().as_ref() != Some(&error) {
+    let unfenced = resource::forecast::pending(&cib)?.fenced;
+    let mut effects = Vec::from_iter(web::pending_fencing(language, &unfenced));
+    effects.extend(web::failed_checks(language, outlook, &snapshot::secrets::masked(cib.into())));
+    effects.extend(web::effects(language, outlook));
+    Ok(effects)
+}
+
+/// `None` if ACLs hide part of the CIB.
+fn simulate(env: &mut Env<'_>, subject: Preview) -> Result<Option<Outlook>, Error> {
+    let (node, is_lost, keeps_vote) = match subject {
+        Preview::Operation(operation) if operation.has_dry_run() => {
+            let forecast = dry_run::predict(env, |env| execute::run(env, operation).map(drop));
+            return outlook_of(env, forecast);
+        }
+        Preview::Operation(_) => return Err(StoreError::NeedsCluster.into()),
+        Preview::NodeLoss(node) => (node, true, true),
+        Preview::NodeStop(node) => (node, false, true),
+        Preview::NodeRemoval(node) => (node, false, false),
+    };
+
+    let mut trial = resource::forecast::trial(env.load()?).map_err(failed)?;
+    let live: Option<what_if::LiveQuorum<'_>> = env.store.is_live().then_some(&live_quorum);
+    let cluster = trial.cluster();
+    let nodes = vec![what_if::node_named(&cluster, &node).map_err(failed)?.to_string()];
+
+    let mut scenario = Scenario::default();
+    if is_lost {
+        scenario.lost = nodes;
+    } else {
+        let has_quorum = !keeps_vote || what_if::keeps_quorum(&cluster, &nodes, live);
+        trial.leave(nodes, has_quorum).map_err(failed)?;
+    }
+    trial.finish_with_loss(scenario, live).map(Some).map_err(failed)
+}
+
+/// Fails as the operation would, and then names the loop of orderings that would have held it up.
+fn outlook_of(env: &mut Env<'_>, Forecast { outcome, outlook }: Forecast) -> Result<Option<Outlook>, Error> {
+    if let Err(error) = outcome {
+        let changes = outlook.iter().flat_map(|outlook| &outlook.found.changes);
+        let stalled: Vec<_> = changes.filter(|change| change.kind == Kind::Stalled).collect();
+        if stalled.is_empty() {
+            return Err(error);
+        }
+
+        let error = env.fail(error.into_reports());
+        for change in stalled {
+            env.info(PreviewReport::Stalled { change: change.to_string() });
+        }
         return Err(error);
     }
 
-    Ok(Some(vip::find(&cib, id).map_or(id, |vip| vip.leader.id()).into()))
-}
-
-/// Operations that need a running cluster are replaced by changes with the same effect.
-fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(), Error> {
-    let cib = match operation {
-        Operation::Resource(id, ResourceOperation::CleanUp { .. } | ResourceOperation::Refresh { .. }) => {
-            return trial.clean_up(Some(&id)).map_err(failed);
-        }
-        Operation::Resource(id, ResourceOperation::Move { node, promoted_only }) => {
-            // In the trial, a pending fencing has succeeded already.
-            resource::forecast::require_no_pending_fencing(&env.load()?)?;
-            resource::simulate_move(
-                env,
-                trial.cib(),
-                &resource::MoveAutoclean { id, node, promoted_only, ..Default::default() },
-            )?
-        }
-        Operation::MoveVirtualIp { id, node } => {
-            let Some(leader) = leader_to_move(env, &id, node.as_deref())? else { return Ok(()) };
-            let mut cib = trial.cib().clone();
-            ::vip::set_override(&mut cib, &id, true);
-            resource::simulate_move(
-                env,
-                &cib,
-                &resource::MoveAutoclean { id: leader, node, ..Default::default() },
-            )?
-        }
-        Operation::Resource(id, ResourceOperation::Restart) => {
-            let request = resource::Enable { ids: vec![id.clone()], ..Default::default() };
-            let disabled = changed(env, trial, |env| resource::disable(env, &request))?;
-            trial.stop_for_restart(&id, disabled).map_err(failed)?;
-            changed(env, trial, |env| resource::enable(env, &request))?
-        }
-        Operation::Node(node, NodeOperation::Drain) => {
-            execute::drain(env, node.clone(), true)?;
-            return apply(env, trial, Operation::Node(node, NodeOperation::Standby(true)));
-        }
-        // On a copy of the CIB, the removal of a virtual IP changes nothing else.
-        operation @ (Operation::Resource(_, ResourceOperation::Delete) | Operation::RemoveVirtualIp(_)) => {
-            let deleted = changed(env, trial, |env| execute::run(env, operation))?;
-            if env.force.has(ForceFlag::Force) { deleted } else { stop_first(trial, deleted)? }
-        }
-        operation if operation.changes_only_cib() => changed(env, trial, |env| execute::run(env, operation))?,
-        _ => return Err(StoreError::NeedsCluster.into()),
-    };
-    trial.replace(cib);
-    Ok(())
+    match outlook {
+        Ok(outlook) => Ok(Some(outlook)),
+        Err(Unpredictable::PartialCib) => Ok(None),
+        Err(why) => Err(failed(why)),
+    }
 }
 
 #[cfg(test)]
@@ -192,11 +155,34 @@ mod tests {
     use std::collections::BTreeSet;
 
     use admin::Paths;
+    use cib_model::resource::Resource;
     use cib_model::status;
-    use operations::ClusterOperation;
-    use simulate::what_if::Kind;
+    use operations::{ClusterOperation, NodeOperation, ResourceOperation};
 
     use super::*;
+
+    /// A running cluster that nothing may change.
+    struct Untouchable(Document);
+
+    impl Untouchable {
+        fn at_rest(cib: Document) -> Untouchable {
+            Untouchable(what_if::at_rest(cib, 0, Zone::Fixed(0)).unwrap())
+        }
+    }
+
+    impl Store for Untouchable {
+        fn load(&mut self) -> Result<Document, StoreError> {
+            Ok(self.0.clone())
+        }
+
+        fn save(&mut self, _: &Document, _: &Document) -> Result<(), StoreError> {
+            panic!("the cluster was changed")
+        }
+
+        fn place(&self) -> Place {
+            Place::Live
+        }
+    }
 
     const CIB: &str = "<cib validate-with='pacemaker-3.9' crm_feature_set='3.16.1' admin_epoch='0' epoch='1' num_updates='0' \
         have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\
@@ -208,15 +194,9 @@ mod tests {
         <node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>";
 
     fn preview(subject: Preview) -> Result<Vec<Kind>, Error> {
-        let (paths, mut store, mut reports) =
-            (Paths::default(), MemoryStore(Document::parse(CIB).unwrap()), Vec::new());
-        let outlook = simulate(&mut Env::new(&paths, &mut store, &mut reports), subject);
-        assert_eq!(
-            store.0.to_text(),
-            Document::parse(CIB).unwrap().to_text(),
-            "a preview must change nothing"
-        );
-        Ok(outlook?.found.changes.iter().map(|change| change.kind).collect())
+        let mut store = Untouchable::at_rest(Document::parse(CIB).unwrap());
+        let outlook = simulate(&mut Env::new(&Paths::default(), &mut store, &mut Vec::new()), subject)?;
+        Ok(outlook.unwrap().found.changes.iter().map(|change| change.kind).collect())
     }
 
     #[test]
@@ -230,13 +210,13 @@ mod tests {
         let refusal =
             web(ResourceOperation::Move { node: node(), promoted_only: false }).unwrap_err().into_reports();
         assert_eq!(refusal[0].code(), admin::Code::ResourceMoveAutocleanSimulationFailure);
-        assert_eq!(web(ResourceOperation::CleanUp { strict: false }), Ok(vec![]));
+        assert_eq!(preview(Preview::NodeStop("n1".into())), Ok(vec![Kind::Move]));
         assert_eq!(preview(Preview::NodeLoss("n1".into())), Ok(vec![Kind::Move]));
         assert!(preview(Preview::NodeLoss("n9".into())).is_err());
     }
 
     /// A cluster with fencing whose address runs on n1. If `is_lost`, n3 has left and awaits fencing.
-    fn fenced_cluster(is_lost: bool) -> MemoryStore {
+    fn fenced_cluster(is_lost: bool) -> Untouchable {
         let third =
             "<node_state id='3' uname='n3' in_ccm='true' crmd='online' join='member' expected='member'/>";
         let resources = "<primitive id='strip' class='stonith' type='fence_dummy'/>\
@@ -256,7 +236,7 @@ mod tests {
                 cib.set_attr(third, name, value);
             }
         }
-        MemoryStore(cib)
+        Untouchable(cib)
     }
 
     #[test]
@@ -339,8 +319,8 @@ mod tests {
 
     #[test]
     fn an_operation_that_acts_outside_the_cib_is_never_run_as_a_preview() {
-        assert!(!Operation::Cluster(ClusterOperation::Destroy { all: true }).changes_only_cib());
-        assert!(!Operation::Node("n1".into(), NodeOperation::Fence).changes_only_cib());
+        assert!(!Operation::Cluster(ClusterOperation::Destroy { all: true }).has_dry_run());
+        assert!(!Operation::Node("n1".into(), NodeOperation::Fence).has_dry_run());
         let harmless = Operation::Cluster(ClusterOperation::CheckPcsd(Vec::new()));
         assert_eq!(preview(Preview::Operation(harmless)), Err(StoreError::NeedsCluster.into()));
     }
@@ -382,7 +362,7 @@ mod tests {
         let cib = Document::parse(&with_virtual_ip(&text)).unwrap();
         let cib = what_if::at_rest(cib, 0, Zone::Fixed(0)).unwrap();
         let shown = |node: &str| {
-            let (paths, mut store, mut reports) = (Paths::default(), MemoryStore(cib.clone()), Vec::new());
+            let (paths, mut store, mut reports) = (Paths::default(), Untouchable(cib.clone()), Vec::new());
             let operation = Operation::MoveVirtualIp { id: "vip".into(), node: Some(node.into()) };
             let env = &mut Env::new(&paths, &mut store, &mut reports);
             let effects = effects(env, Preview::of(operation).unwrap(), Language::English)?;
@@ -398,10 +378,10 @@ mod tests {
     #[test]
     fn the_removal_of_a_virtual_ip_is_previewed_with_all_its_parts() {
         let cib = Document::parse(&with_virtual_ip(CIB)).unwrap();
-        let (paths, mut store, mut reports) = (Paths::default(), MemoryStore(cib), Vec::new());
+        let (paths, mut store, mut reports) = (Paths::default(), Untouchable::at_rest(cib), Vec::new());
         let removal = Preview::of(Operation::RemoveVirtualIp("vip".into())).unwrap();
 
-        let outlook = simulate(&mut Env::new(&paths, &mut store, &mut reports), removal).unwrap();
+        let outlook = simulate(&mut Env::new(&paths, &mut store, &mut reports), removal).unwrap().unwrap();
         let stops = outlook.found.changes.iter().filter(|it| it.kind == Kind::Stop);
         let stopped: Vec<&str> = stops.map(|it| it.resource.as_str()).collect();
         assert!(["vip", "vip-check", "vip-link"].iter().all(|id| stopped.contains(id)), "{stopped:?}");
@@ -418,12 +398,15 @@ mod tests {
             )
             .replace("</constraints>", "<rsc_order id='d' first='db' then='web'/></constraints>");
         let (paths, mut store, mut reports) =
-            (Paths::default(), MemoryStore(Document::parse(&text).unwrap()), Vec::new());
+            (Paths::default(), Untouchable::at_rest(Document::parse(&text).unwrap()), Vec::new());
         let deletion = Preview::Operation(Operation::Resource("db".into(), ResourceOperation::Delete));
 
         let effects =
             effects(&mut Env::new(&paths, &mut store, &mut reports), deletion, Language::English).unwrap();
         let texts: Vec<&str> = effects.iter().map(|it| it.text.as_str()).collect();
-        assert_eq!(texts, ["db stops on n2 and is deleted.", "web restarts on n1."]);
+        assert_eq!(
+            texts,
+            ["db stops on n2 and is deleted.", "web restarts on n1.", "The constraint d is deleted too."]
+        );
     }
 }

@@ -97,14 +97,8 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
         Request::PlanProtection(request, language) => {
             Ok(json!(fencing::offer(&mut env, &request, language)?))
         }
-        Request::PlanVirtualIp(request) => {
-            let plan = vip::plan(&mut Env { is_strict: true, ..env }, &request)?;
-            plan.require_confirmed()?;
-            plan.require_steps_or_all_nodes()?;
-            Ok(json!(web::Plan {
-                steps: plan.steps.iter().map(ToString::to_string).collect(),
-                notes: plan.notes
-            }))
+        Request::PlanVirtualIp(request, language) => {
+            Ok(json!(preview::virtual_ip(&mut Env { is_strict: true, ..env }, &request, language)?))
         }
         Request::ClusterState => Ok(status::cluster(&place)),
         Request::NodeStatus { with_operations } => Ok(json!(status::node(&paths, &place, with_operations))),

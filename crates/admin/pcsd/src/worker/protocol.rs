@@ -23,8 +23,8 @@ pub enum Request {
     Preview(Preview, Force, Language),
     /// Returns the [`web::panel::FencingOffer`] of `relevo protect`.
     PlanProtection(procedures::protect::Request, Language),
-    /// Returns the [`web::Plan`] of `relevo vip add`.
-    PlanVirtualIp(Box<vip::Request>),
+    /// Returns the [`web::Plan`] of `relevo vip add`, and its effects if they can be predicted.
+    PlanVirtualIp(Box<vip::Request>, Language),
     /// Returns the body of `/manage/state.json`.
     ClusterState,
     /// Returns a [`NodeStatus`].
@@ -46,7 +46,7 @@ impl Request {
             Request::Run(operation, _) => return operation.privileges(),
             // The API knows the privileges of its calls.
             Request::Call(_) => Privilege::Forward,
-            Request::PlanProtection(..) | Request::PlanVirtualIp(_) => Privilege::ChangeMembership,
+            Request::PlanProtection(..) | Request::PlanVirtualIp(..) => Privilege::ChangeMembership,
             Request::Metrics => Privilege::ReadMetrics,
             // A preview changes only a copy of the CIB.
             Request::Preview(..)

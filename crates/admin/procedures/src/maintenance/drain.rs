@@ -66,7 +66,9 @@ pub struct Drain {
 /// Before any change, if a service would stop or stay. If the services do not work afterwards, in which case the
 /// standby is undone where that is safe.
 pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
-    let _lock = if request.is_dry_run { None } else { Some(lock(env)?) };
+    // A preview plays the steps on a copy, whereas `--dry-run` ends before them.
+    let is_preview = admin::dry_run::is_on();
+    let _lock = if request.is_dry_run || is_preview { None } else { Some(lock(env)?) };
     let view = View::load(env)?;
     let node = node_name(&view, &request.node)?;
 
@@ -93,7 +95,7 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
     {
         env.warn(DrainReport::LastVote { node: node.clone() });
     }
-    if view.require_online(&node).is_ok() && !strays::units(&view.cib).is_empty() {
+    if !is_preview && view.require_online(&node).is_ok() && !strays::units(&view.cib).is_empty() {
         inquiry::ask_anyhow(env, &node, Topic::EnabledUnits).unwrap_or_default().report(env);
     }
     if request.is_dry_run {
@@ -101,6 +103,9 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
     }
 
     planned_stops::record(env, &node, &with_members(&view.cib, &request.may_stop)?)?;
+    if is_preview {
+        return set_standby(env, &node, true);
+    }
 
     let is_untouched = !view.is_in_standby(&node);
     let withdrawal = Withdrawal {

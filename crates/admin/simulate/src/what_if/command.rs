@@ -6,7 +6,6 @@ use base::ExitCode;
 use base::iso8601::Zone;
 use scheduler::ClusterState;
 use serde_json::{Value, json};
-use xml::Document;
 
 use super::pcs_command::PcsSimulation;
 use super::{
@@ -16,8 +15,8 @@ use crate::Live;
 use crate::query::{self, Failure};
 use crate::why::Reason;
 
-/// Carries out a command of pcs on a copy of a CIB.
-pub type Pcs<'a> = &'a dyn Fn(&Document, &[String]) -> Result<Document, Error>;
+/// Makes a dry run of a pcs command on the simulated cluster.
+pub type Pcs<'a> = &'a dyn Fn(&mut Trial, &[String]) -> Result<(), Error>;
 
 /// The parts of the product that this command needs.
 pub struct Programs<'a> {

@@ -24,8 +24,6 @@ pub enum Error {
          resource op add {primitive} monitor interval=10s"
     )]
     NoMonitor { id: String, primitive: String },
-    #[error("{id} is stopped or unmanaged, so it cannot be restarted. Next: relevo why {id}")]
-    NotRestartable { id: String },
     #[error(
         "'pcs {command}' does more than change the configuration, so it cannot be simulated. Next: pcs \
          {command} --dry-run"
@@ -34,12 +32,6 @@ pub enum Error {
     /// `output` is what pcs wrote to standard error.
     #[error("pcs {command}: {output}")]
     PcsFailed { command: String, output: String },
-    #[error("cannot create a temporary copy of the CIB: {0}")]
-    Copy(std::io::Error),
-    #[error("cannot run pcs: {0}")]
-    Spawn(std::io::Error),
-    #[error(transparent)]
-    Xml(#[from] xml::XmlError),
 }
 
 fn did_you_mean(near: &Option<String>) -> String {

@@ -1,14 +1,13 @@
-//! Simulates a pcs command line. Commands that need a running cluster cannot be given a CIB file, so their effect is
-//! reproduced here.
+//! Simulates a pcs command line. Most commands run on the simulated cluster themselves. Those that only make a request to a
+//! daemon or a host cannot, because a CIB file has neither, so their request is passed to the trial as an event.
 
 use scheduler::ClusterState;
-use xml::Document;
 
 use super::command::Pcs;
 use super::{Error, Trial, node_named};
 
 /// The options that the commands in this file may have. With any other, the command is passed to pcs.
-const KNOWN: [&str; 7] = ["--all", "--force", "--yes", "--skip-offline", "--off", "--promoted", "--master"];
+const KNOWN: [&str; 5] = ["--all", "--force", "--yes", "--skip-offline", "--off"];
 
 pub(super) struct PcsSimulation<'a> {
     pub pcs: Pcs<'a>,
@@ -35,15 +34,6 @@ impl PcsSimulation<'_> {
             ["node", verb @ ("standby" | "unstandby" | "maintenance" | "unmaintenance")] if !is_for_all => {
                 self.run(&["node", verb, &here(&cluster)?])
             }
-            ["resource", "move", rest @ ..] => {
-                let moved = self.after(&[&["resource", "move-with-constraint"], rest, &options].concat())?;
-                self.trial.move_temporarily(moved)
-            }
-            ["resource", "restart", id] => {
-                let disabled = self.after(&["resource", "disable", id])?;
-                self.trial.stop_for_restart(id, disabled)?;
-                self.run(&["resource", "enable", id])
-            }
             ["resource" | "stonith", "cleanup" | "refresh"] => self.trial.clean_up(None),
             ["resource" | "stonith", "cleanup" | "refresh", id] if !id.contains('=') => {
                 self.trial.clean_up(Some(id))
@@ -64,14 +54,13 @@ impl PcsSimulation<'_> {
         }
     }
 
-    /// The CIB after this pcs command.
-    fn after(&self, words: &[&str]) -> Result<Document, Error> {
-        let words: Vec<String> = words.iter().map(ToString::to_string).collect();
-        (self.pcs)(self.trial.cib(), &words)
-    }
-
     fn run(&mut self, words: &[&str]) -> Result<(), Error> {
-        self.after(words).map(|cib| self.trial.replace(cib))
+        let words: Vec<String> = words.iter().map(ToString::to_string).collect();
+        match (self.pcs)(&mut self.trial, &words) {
+            // The result names the loop that has held the command up, which its own message does not.
+            Err(Error::PcsFailed { .. }) if self.trial.is_stalled() => Ok(()),
+            outcome => outcome,
+        }
     }
 }
 

@@ -111,11 +111,11 @@ impl Trial {
         self.state = cib;
     }
 
-    /// Injects the events and runs all resulting transitions. Returns whether any resource stopped.
+    /// Injects the events and runs all resulting transitions.
     ///
     /// # Errors
     /// Also if an event names something that does not exist.
-    pub fn settle(&mut self, injections: Injections) -> Result<bool, Error> {
+    pub fn settle(&mut self, injections: Injections) -> Result<(), Error> {
         self.run(injections, Until::Rest)
     }
 
@@ -124,11 +124,11 @@ impl Trial {
     ///
     /// # Errors
     /// If the document is not a CIB.
-    pub fn wait(&mut self) -> Result<bool, Error> {
+    pub fn wait(&mut self) -> Result<(), Error> {
         self.run(Injections::default(), Until::Idle)
     }
 
-    fn run(&mut self, injections: Injections, until: Until) -> Result<bool, Error> {
+    fn run(&mut self, injections: Injections, until: Until) -> Result<(), Error> {
         let cib = Arc::new(self.state.clone());
         let was = places(&ClusterState::read(cib.clone(), &self.options));
         let mut played = play(cib, injections, &mut self.writers, until, &self.options)?;
@@ -143,9 +143,13 @@ impl Trial {
                 .extend(nodes.into_keys().filter(is_gone).map(|node| (resource.clone(), node)));
         }
 
-        let has_stopped = !played.passing.stopped.is_empty();
         self.passing.extend(played.passing);
-        Ok(has_stopped)
+        Ok(())
+    }
+
+    /// Whether an action has had to wait for a loop of orderings.
+    pub fn is_stalled(&self) -> bool {
+        !self.passing.stalled.is_empty()
     }
 
     /// Shuts these nodes down cleanly: their resources move away first.
@@ -171,7 +175,7 @@ impl Trial {
             );
         }
         let quorum = (!has_quorum).then(|| "0".to_string());
-        self.settle(Injections { quorum, node_down: nodes, ..Injections::default() }).map(drop)
+        self.settle(Injections { quorum, node_down: nodes, ..Injections::default() })
     }
 
     /// Brings these nodes up. Their votes are unknown, so each counts as one if there is no quorum yet.
@@ -187,7 +191,7 @@ impl Trial {
             })
             .count();
         let quorum = (there * 2 > full().count()).then(|| "1".to_string());
-        self.settle(Injections { quorum, node_up: nodes, ..Injections::default() }).map(drop)
+        self.settle(Injections { quorum, node_up: nodes, ..Injections::default() })
     }
 
     /// Clears the failures of the (primitive, node) pairs that `is_meant` selects. Healthy resources are then found running,
@@ -236,10 +240,7 @@ impl Trial {
 
     /// Continues with `moved`, which has a new move constraint, lets the resource move, and removes that constraint again.
     /// The resource may then move back.
-    ///
-    /// # Errors
-    /// As [`Trial::settle`].
-    pub fn move_temporarily(&mut self, moved: Document) -> Result<(), Error> {
+    pub(crate) fn move_temporarily(&mut self, moved: Document) -> Result<(), Error> {
         let constraints = |cib: &Document| -> Vec<_> {
             let all = cib.root_element().path(&["configuration", "constraints"]).into_iter();
             all.flat_map(|all| all.children()).map(|one| (one.id(), cib.node_to_text(one.id()))).collect()
@@ -253,19 +254,6 @@ impl Trial {
             }
         }
         Ok(())
-    }
-
-    /// Continues with `disabled`, in which the resource is disabled, as the first half of a restart.
-    ///
-    /// # Errors
-    /// Also if nothing stops.
-    pub fn stop_for_restart(&mut self, id: &str, disabled: Document) -> Result<(), Error> {
-        self.state = disabled;
-        let has_stopped = self.wait()?;
-
-        // The result names the loop that holds up a stop.
-        let is_stalled = !self.passing.stalled.is_empty();
-        (has_stopped || is_stalled).then_some(()).ok_or_else(|| Error::NotRestartable { id: id.into() })
     }
 
     /// Like [`Trial::finish`], but first resolves the names of the lost nodes and works out whether quorum is kept.

@@ -157,7 +157,9 @@ fn actions_in_an_ordering_loop_are_stalled_and_not_done() {
 fn a_stalled_move_is_reported_after_its_constraint_is_gone() {
     let ban = r#"<rsc_location id="l1" rsc="web" node="alpha" score="-INFINITY"/>"#;
     let mut trial = Trial::new(cluster(UNFENCED, "", "", LOOP, false), NOW_S, Zone::Fixed(0)).unwrap();
-    trial.move_temporarily(cluster(UNFENCED, "", "", &[LOOP, ban].concat(), false)).unwrap();
+    trial.replace(cluster(UNFENCED, "", "", &[LOOP, ban].concat(), false));
+    trial.wait().unwrap();
+    trial.replace(cluster(UNFENCED, "", "", LOOP, false));
 
     let found = trial.finish(Scenario::default()).unwrap().found;
     assert!(is_stalled(&found, "web", "stop"), "{found:?}");
