@@ -485,6 +485,24 @@ fn the_first_result_of_a_check_is_awaited() {
 }
 
 #[test]
+fn a_low_score_stops_a_run_but_not_its_replica_and_can_be_accepted() {
+    let Some(c) = pair("rolling-score") else { return };
+    c.ok("nodo1", "pcs resource move db-clone nodo1.example.com --promoted; crm_resource --wait");
+
+    // The agent sets 5 at each start, and keeps a score that it finds while it runs.
+    c.ok("nodo1", "crm_attribute -N nodo1.example.com -l reboot -n master-db -v 1000");
+    c.ok("nodo1", "crm_attribute -N nodo2.example.com -l reboot -n master-db -v 102; crm_resource --wait");
+    fails(&c, &format!("{ROLLING} {WORK} --timeout 15"), "has 5 instead of 102");
+    assert_eq!(counts(&c, "runs"), "01");
+    assert!(!c.status().contains("standby"), "{}", c.status());
+
+    c.ok("nodo1", &format!("{ROLLING} resume {WORK} --accept-scores"));
+    assert_eq!(counts(&c, "runs"), "11");
+    assert!(!c.ok("nodo1", "cibadmin -Q -o configuration").contains("rolling"));
+    assert_finished(&c);
+}
+
+#[test]
 fn enabled_units_are_named() {
     let Some(c) = cluster("units", 2) else { return };
     c.ok("nodo1", "pcs resource create daemon systemd:pcsd meta is-managed=false --force --disabled");

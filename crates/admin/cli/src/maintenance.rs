@@ -4,7 +4,7 @@ use admin::{Env, Error};
 use base::ExitCode;
 use event_log::history::duration;
 use pcs::standalone;
-use procedures::maintenance::{self, DRAIN_TIMEOUT_S, Drain, Plan, Record, Request, Restart, Summary};
+use procedures::maintenance::{self, DRAIN_TIMEOUT_S, Drain, Plan, Record, Request, Restart, Summary, Turn};
 use serde_json::json;
 
 use crate::definition::{Command, Form, JSON, Opt, YES};
@@ -26,6 +26,8 @@ const RESTART: Opt =
     Opt::flag("restart", "Restart Corosync and Pacemaker in maintenance mode; nothing moves");
 const ACCEPT_CHANGES: Opt =
     Opt::flag("accept-changes", "End maintenance mode despite the changes that the run has shown");
+const ACCEPT_SCORES: Opt =
+    Opt::flag("accept-scores", "Go on although a replica's promotion score is lower than before the run");
 const SSH_USER: Opt = Opt::single("ssh-user", "USER", "Log in as this user and use sudo (default: root)");
 const TIMEOUT: Opt = Opt::single("timeout", "TIME", "The limit of each step (default: 30min)");
 const SETTLE: Opt =
@@ -87,6 +89,7 @@ pub(crate) const ROLLING: Command = Command {
                 REBOOT,
                 RESTART,
                 ACCEPT_CHANGES,
+                ACCEPT_SCORES,
                 ALLOW_STOP,
                 ALLOW_UNPROMOTABLE,
                 SSH_USER,
@@ -179,6 +182,7 @@ fn read(call: &Call) -> Result<Request, UsageError> {
         timeout_s: timeout(call, TIMEOUT, STEP_TIMEOUT_S)?,
         settle_s: call.seconds(SETTLE)?.unwrap_or(SETTLE_S),
         accepts_changes: call.has(ACCEPT_CHANGES),
+        accepts_scores: call.has(ACCEPT_SCORES),
     })
 }
 
@@ -285,16 +289,29 @@ fn print_plan(plan: &Plan, request: &Request) {
     };
     sys::outln!("For each node: {steps}.");
 
-    for (index, (node, changes)) in plan.nodes.iter().enumerate() {
+    for (index, Turn { node, on_drain, on_return }) in plan.itinerary.turns.iter().enumerate() {
         sys::outln!("{}. {node}", index + 1);
         if plan.returning.as_ref() == Some(node) {
             sys::outln!("     is in standby, and returns to service because the services have no other node");
         } else if plan.drained.contains(node) {
             sys::outln!("     is in standby, and stays so");
         }
-        for change in changes {
+        for change in on_drain {
             sys::outln!("     {change}");
         }
+        for change in on_return {
+            sys::outln!("     {change}, after the node's return");
+        }
+    }
+
+    for doubt in &plan.itinerary.doubts {
+        sys::outln!("{}", doubt.text());
+    }
+    if !plan.itinerary.interruptions.is_empty() {
+        sys::outln!("Planned interruptions:");
+    }
+    for (service, count) in &plan.itinerary.interruptions {
+        sys::outln!("  {service}: {count}");
     }
 }
 

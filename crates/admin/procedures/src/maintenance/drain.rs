@@ -330,15 +330,24 @@ pub(super) fn set_standby(env: &mut Env<'_>, node: &str, enabled: bool) -> Resul
 /// Runs an operation on a copy of the CIB. Returns what the cluster would do, and its state afterwards.
 pub(super) fn simulate(
     view: &View,
-    operation: impl FnOnce(&mut Env<'_>) -> Result<(), Error>,
+    operation: impl Fn(&mut Env<'_>) -> Result<(), Error>,
 ) -> Result<(Outlook, View), Error> {
+    simulate_steps(view, &[&operation])
+}
+
+type Edit<'a> = &'a dyn Fn(&mut Env<'_>) -> Result<(), Error>;
+
+/// As [`simulate`], for operations after each of which the cluster settles.
+pub(super) fn simulate_steps(view: &View, steps: &[Edit<'_>]) -> Result<(Outlook, View), Error> {
     let failed = |error: what_if::Error| forecast::failed(&error);
     let mut trial = forecast::trial(view.cib.clone()).map_err(failed)?;
 
-    let mut store = MemoryStore(trial.cib().clone());
-    operation(&mut Env::new(&Paths::default(), &mut store, &mut Vec::new()))?;
-    trial.replace(store.0);
-    trial.settle(Default::default()).map_err(failed)?;
+    for step in steps {
+        let mut store = MemoryStore(trial.cib().clone());
+        step(&mut Env::new(&Paths::default(), &mut store, &mut Vec::new()))?;
+        trial.replace(store.0);
+        trial.settle(Default::default()).map_err(failed)?;
+    }
 
     let after = View::new(trial.cib().clone(), Default::default())?;
     let outlook = trial.finish(Scenario::default()).map_err(failed)?;
@@ -379,6 +388,15 @@ pub fn predict_evacuation(cib: &Document, nodes: &[String]) -> Result<Evacuation
 
 /// What draining a node would do, unless it would leave something on the node or take a service down.
 pub(super) fn predict(view: &View, node: &str, excused: &BTreeSet<String>) -> Result<Outlook, Error> {
+    predict_with_state(view, node, excused).map(|(outlook, _)| outlook)
+}
+
+/// As [`predict`], with the state afterwards.
+pub(super) fn predict_with_state(
+    view: &View,
+    node: &str,
+    excused: &BTreeSet<String>,
+) -> Result<(Outlook, View), Error> {
     let must_move = |id: &String| view.is_service(id) && !excused.contains(id);
     if view.require_online(node).is_ok() && view.active_on(node).iter().any(must_move) {
         forecast::require_no_pending_fencing(&view.cib)?;
@@ -399,5 +417,5 @@ pub(super) fn predict(view: &View, node: &str, excused: &BTreeSet<String>) -> Re
             Report::new(Obstacle::WouldStop { node: node.into(), problems }).try_next(next),
         ));
     }
-    Ok(outlook)
+    Ok((outlook, after))
 }

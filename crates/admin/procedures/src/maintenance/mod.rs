@@ -4,6 +4,7 @@ mod drain;
 #[allow(clippy::disallowed_methods, reason = "a dry run ends with the plan")]
 mod hosts;
 pub mod inquiry;
+mod itinerary;
 #[allow(clippy::disallowed_methods, reason = "membership in a process group changes nothing")]
 mod lock;
 mod plan;
@@ -12,12 +13,14 @@ mod record;
 mod replicas;
 mod rolling;
 mod run;
+mod steering;
 mod strays;
 mod tolerance;
 mod view;
 mod watch;
 
 pub use drain::{DRAIN_TIMEOUT_S, Drain, Evacuation, drain, predict_evacuation, undo_drain};
+pub use itinerary::{Itinerary, Turn};
 pub use lock::is_active;
 pub use plan::{Plan, Request, Restart, plan};
 pub use preview::{pending_changes, unmanaged_services};
@@ -54,6 +57,10 @@ reports! {
         NotInMaintenance = Other("maintenance mode has been ended; run 'pcs property set maintenance-mode=true'"),
         QuorumLoss { node: String } = Other("the cluster would have no quorum without {node}"),
         Lagging { resource: String } = Other("the replicas of {resource} have not regained their promotion scores"),
+        LowerScore { resource: String, former: i32, present: i32 } = Other(
+            "the replicas of {resource} have not regained their promotion scores: one has {present} instead of {former}, so it may \
+             still be catching up. If it is up to date, add --accept-scores to 'relevo rolling resume'"
+        ),
         BrokenReplica { resource: String, node: String } = Other(
             "{resource} has a negative promotion score on {node}, so it may not be replicating there; repair it, or give \
              --allow-unpromotable {resource} if that score is normal"

@@ -2,10 +2,10 @@
 
 use admin::{Env, Error, reports};
 use serde::{Deserialize, Serialize};
-use simulate::what_if::{Change, Kind};
 
 use super::hosts::Hosts;
 use super::inquiry::Topic;
+use super::itinerary::{Itinerary, Rules};
 use super::record::Record;
 use super::view::View;
 use super::{drain, preview, replicas, strays, tolerance};
@@ -57,6 +57,8 @@ pub struct Request {
     pub settle_s: u64,
     /// Accept the changes at the end of maintenance mode at which the run has stopped.
     pub accepts_changes: bool,
+    /// Accept the present promotion scores of the replicas, although they are lower than before the run.
+    pub accepts_scores: bool,
 }
 
 impl Request {
@@ -89,8 +91,7 @@ impl Request {
 
 #[derive(Debug)]
 pub struct Plan {
-    /// The nodes in their order, each with what its drain would change in the present state.
-    pub nodes: Vec<(String, Vec<Change>)>,
+    pub itinerary: Itinerary,
     /// The nodes that are in standby already. They stay so, except for `returning`.
     pub drained: Vec<String>,
     /// The drained node that goes first and returns to service, because the services have no other node.
@@ -120,50 +121,39 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
     }
 
     let returning = drained.first().filter(|_| request.drains() && serving.len() < 2).cloned();
-    let view = match &returning {
-        Some(_) if drained.len() > 1 => {
-            return Err(Error::failed(PlanReport::SeveralDrained { nodes: drained }));
-        }
-        Some(node) => drain::simulate(&view, |env| drain::set_standby(env, node, false))?.1,
-        None => view,
-    };
-
-    let hosts = Hosts::new(env, request.ssh_user.as_deref(), 0)?;
-    let mut nodes = Vec::new();
-    for node in view.members() {
-        view.require_quorum_without(&node)?;
-        let mut changes = Vec::new();
-        if request.drains() && !drained.contains(&node) {
-            match drain::predict(&view, &node, &excused) {
-                Ok(outlook) => changes = outlook.shown_changes().into_iter().cloned().collect(),
-                // The agents on the returning node have not yet written their scores and attributes.
-                Err(error) if returning.is_some() => {
-                    env.warn(PlanReport::Undecided { reason: error.to_string() })
-                }
-                Err(error) => return Err(error),
-            }
-        }
-
-        hosts.check(&node)?;
-        if !strays::units(&view.cib).is_empty() {
-            hosts.inquire(&node, Topic::EnabledUnits)?.unwrap_or_default().report(env);
-        }
-        nodes.push((node, changes));
+    if returning.is_some() && drained.len() > 1 {
+        return Err(Error::failed(PlanReport::SeveralDrained { nodes: drained }));
     }
 
-    if !request.drains() {
+    let hosts = Hosts::new(env, request.ssh_user.as_deref(), 0)?;
+    let members = view.members();
+    for node in &members {
+        view.require_quorum_without(node)?;
+    }
+
+    let has_units = !strays::units(&view.cib).is_empty();
+    let mut itinerary = if request.drains() {
+        let last = (request.restart == Restart::Host).then_some(hosts.local());
+        let rules = Rules { drained: &drained, returning: returning.as_deref(), last, excused: &excused };
+        Itinerary::with_drains(view, &rules)?
+    } else {
         let changes = preview::pending_changes(&view.cib)?;
         if !changes.is_empty() {
             env.warn(PlanReport::WouldChange { changes });
         }
-
-        // Nothing moves, but a harmful command should fail on an idle node.
-        nodes.sort_by_key(|(node, _)| view.active_on(node).iter().filter(|id| view.is_service(id)).count());
+        Itinerary::in_place(&view)
+    };
+    for error in std::mem::take(&mut itinerary.undecided) {
+        env.warn(PlanReport::Undecided { reason: error.to_string() });
     }
-    let last = (request.restart == Restart::Host).then_some(hosts.local());
-    let mut nodes = ordered(nodes, last);
-    nodes.sort_by_key(|(node, _)| returning.as_ref() != Some(node));
-    Ok(Plan { nodes, drained, returning })
+
+    for node in &members {
+        hosts.check(node)?;
+        if has_units {
+            hosts.inquire(node, Topic::EnabledUnits)?.unwrap_or_default().report(env);
+        }
+    }
+    Ok(Plan { itinerary, drained, returning })
 }
 
 /// DLM has a node fenced whose Corosync stops, and a connection to a remote node ends with its Pacemaker. So does the
@@ -179,45 +169,4 @@ fn require_independence(view: &View) -> Result<(), Error> {
         }
     }
     Ok(())
-}
-
-/// A service moves twice if it goes to a node that is still to be drained, so the next node is the one with the fewest such moves.
-fn ordered(mut pending: Vec<(String, Vec<Change>)>, last: Option<&str>) -> Vec<(String, Vec<Change>)> {
-    let mut order = Vec::new();
-    loop {
-        let cost = |index: &usize| {
-            let (node, changes) = &pending[*index];
-            let moves = changes.iter().filter(|change| matches!(change.kind, Kind::Move | Kind::Promote));
-            let repeated =
-                moves.clone().filter(|change| pending.iter().any(|(other, _)| change.to.contains(other)));
-            (last == Some(node), repeated.count(), moves.count())
-        };
-        let Some(next) = (0..pending.len()).min_by_key(cost) else { return order };
-        order.push(pending.remove(next));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn services_move_to_nodes_that_are_done() {
-        let node = |name: &str, targets: &[&str]| {
-            let change = |to: &&str| Change {
-                resource: "web".into(),
-                kind: Kind::Move,
-                from: vec![name.into()],
-                to: vec![to.to_string()],
-                obstacle: None,
-            };
-            (name.to_string(), targets.iter().map(change).collect())
-        };
-        let order = |last| -> String {
-            let nodes = vec![node("a", &["b"]), node("b", &["c", "c"]), node("c", &[])];
-            ordered(nodes, last).into_iter().map(|(name, _)| name).collect()
-        };
-        assert_eq!(order(None), "cba");
-        assert_eq!(order(Some("b")), "cab");
-    }
 }

@@ -131,6 +131,7 @@ impl Record {
     pub(super) fn remove(cib: &mut Document) -> bool {
         let Some(set) = set(cib).map(NvSet::node) else { return false };
         cib.remove(set);
+        super::steering::remove(cib);
         true
     }
 }

@@ -11,6 +11,10 @@ use xml::{Document, Element};
 use super::Obstacle;
 use super::view::View;
 
+/// The agents whose positive scores do not tell how far a replica is behind. `redis` gives the same healthy replica 102 after a
+/// probe and 2 after a start.
+const UNRANKED_AGENTS: [&str; 1] = ["ocf:heartbeat:redis"];
+
 /// The positive promotion scores of each promotable primitive, highest first. Which node has which score changes with the
 /// primary.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,18 +33,44 @@ impl Replicas {
         Replicas(all)
     }
 
+    /// There must be as many promotable instances as before.
+    pub fn require_as_many_as(&self, former: &Replicas) -> Result<(), Obstacle> {
+        match former.0.iter().find(|(resource, before)| self.scores_of(resource).len() < before.len()) {
+            Some((resource, _)) => Err(Obstacle::Lagging { resource: resource.clone() }),
+            None => Ok(()),
+        }
+    }
+
     /// Each former score must be matched by one of at least half its size. Agents rank equally good replicas by small
     /// differences, and mark an outdated one with a negative or much lower score.
-    pub fn require_recovery_of(&self, former: &Replicas) -> Result<(), Obstacle> {
+    pub fn require_as_good_as(&self, former: &Replicas, cib: &Document) -> Result<(), Obstacle> {
         for (resource, before) in &former.0 {
-            let now = self.0.get(resource).map_or(&[][..], Vec::as_slice);
+            let agent = Resource::find(cib, resource).map(|it| it.agent().to_string());
+            if agent.is_some_and(|agent| UNRANKED_AGENTS.contains(&agent.as_str())) {
+                continue;
+            }
+
             // The primary's own score says nothing about replication.
-            let is_lower = now.iter().zip(before).skip(1).any(|(now, before)| *now < before / 2);
-            if now.len() < before.len() || is_lower {
-                return Err(Obstacle::Lagging { resource: resource.clone() });
+            let mut replicas = self.scores_of(resource).iter().zip(before).skip(1);
+            if let Some((&present, &former)) = replicas.find(|(now, before)| **now < *before / 2) {
+                return Err(Obstacle::LowerScore { resource: resource.clone(), former, present });
             }
         }
         Ok(())
+    }
+
+    /// Expects no more than the `present` scores. A replica that has none is still expected to get its former one.
+    pub fn lower_to(&mut self, present: &Replicas) {
+        for (resource, scores) in &mut self.0 {
+            for (score, now) in scores.iter_mut().zip(present.scores_of(resource)) {
+                *score = (*score).min(*now);
+            }
+            scores.sort_unstable_by(|a, b| b.cmp(a));
+        }
+    }
+
+    fn scores_of(&self, resource: &str) -> &[i32] {
+        self.0.get(resource).map_or(&[], Vec::as_slice)
     }
 }
 
@@ -105,11 +135,38 @@ mod tests {
         assert_eq!(with("rack"), 0);
     }
 
+    fn of(scores: &[i32]) -> Replicas {
+        Replicas([("db".to_string(), scores.to_vec())].into())
+    }
+
+    fn with_agent(provider: &str, kind: &str) -> Document {
+        let resource = format!("<primitive id='db' class='ocf' provider='{provider}' type='{kind}'/>");
+        Document::parse(&format!(
+            "<cib><configuration><resources>{resource}</resources></configuration></cib>"
+        ))
+        .unwrap()
+    }
+
     #[test]
     fn a_missing_or_much_lower_score_is_a_lagging_replica() {
-        let of = |scores: &[i32]| Replicas([("db".to_string(), scores.to_vec())].into());
-        assert!(of(&[1001, 1000, 990]).require_recovery_of(&of(&[1001, 1000, 1000])).is_ok());
-        assert!(of(&[1001, 1000]).require_recovery_of(&of(&[1001, 1000, 990])).is_err());
-        assert!(of(&[10000, 10]).require_recovery_of(&of(&[10000, 10000])).is_err());
+        let drbd = with_agent("linbit", "drbd");
+        assert!(of(&[1001, 1000, 990]).require_as_good_as(&of(&[1001, 1000, 1000]), &drbd).is_ok());
+        assert!(of(&[1001, 1000]).require_as_many_as(&of(&[1001, 1000, 990])).is_err());
+        assert!(of(&[10000, 10]).require_as_good_as(&of(&[10000, 10000]), &drbd).is_err());
+    }
+
+    #[test]
+    fn the_size_of_a_score_of_redis_is_ignored() {
+        let compare = |cib| of(&[1000, 2]).require_as_good_as(&of(&[1000, 102]), &cib);
+        assert!(compare(with_agent("heartbeat", "redis")).is_ok());
+        assert!(compare(with_agent("site", "app")).is_err());
+    }
+
+    #[test]
+    fn accepted_scores_do_not_excuse_a_missing_replica() {
+        let mut expected = of(&[1000, 102, 102]);
+        expected.lower_to(&of(&[1000, 2]));
+        assert_eq!(expected, of(&[1000, 102, 2]));
+        assert!(of(&[1000, 2]).require_as_many_as(&expected).is_err());
     }
 }

@@ -23,6 +23,7 @@ reports! {
             Other("This replaces the command of the run. The new one runs only on: {}", nodes.join(", ")),
         TooLate = Other("the former command has run on all nodes; resume with it, or abandon the run and begin another"),
         NothingToAccept = Other("the run has not stopped for any changes; resume it without --accept-changes"),
+        NoLowerScore = Other("no replica has a lower promotion score than the run expects; resume it without --accept-scores"),
         Accepted { changes: Vec<String> } = Other("Accepted: {}", changes.join("; ")),
         MayStillRun { node: String } = Other(
             "The command may still be running on {node}. Verify that it has ended before the node returns to service"
@@ -46,7 +47,7 @@ pub fn start(env: &mut Env<'_>, request: &Request, plan: &Plan, conclude: Conclu
     let record = Record {
         started_ms: now_ms(),
         done: Vec::new(),
-        pending: plan.nodes.iter().map(|(node, _)| node.clone()).collect(),
+        pending: plan.itinerary.turns.iter().map(|turn| turn.node.clone()).collect(),
         step: Step::Check,
         work_digest: request.work_digest(),
         may_stop: drain::with_members(&view.cib, &request.may_stop)?.into_iter().collect(),
@@ -85,6 +86,13 @@ pub fn resume(env: &mut Env<'_>, request: &Request, conclude: Conclude<'_>) -> R
         }
         next.accepted.extend_from_slice(&record.unaccepted);
         env.info(RollingReport::Accepted { changes: next.accepted.clone() });
+    }
+    if request.accepts_scores {
+        let present = Replicas::of(&view);
+        if present.require_as_good_as(&next.replicas, &view.cib).is_ok() {
+            return Err(Error::failed(RollingReport::NoLowerScore));
+        }
+        next.replicas.lower_to(&present);
     }
 
     let mut may_stop = drain::with_members(&view.cib, &request.may_stop)?;

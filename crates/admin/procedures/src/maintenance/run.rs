@@ -19,7 +19,7 @@ use super::preview::{self, set_maintenance};
 use super::replicas::{self, Replicas};
 use super::view::View;
 use super::watch::Watch;
-use super::{Obstacle, Record, Request, Restart, Step, strays, tolerance};
+use super::{Obstacle, Record, Request, Restart, Step, steering, strays, tolerance};
 
 const RESTART_SERVICES: &str = "relevo pcs cluster stop && relevo pcs cluster start";
 /// How long a restarted node may take to restore its attributes. Meanwhile, maintenance mode prevents any recovery.
@@ -277,9 +277,16 @@ impl<'a> Run<'a> {
         wait(env, self.request.timeout_s, 0, |env| condition(&View::when_idle(env)?))
     }
 
-    fn require_recovered(&self, view: &View) -> Result<(), Error> {
+    /// The cluster is healthy, and has as many replicas as before.
+    fn require_working(&self, view: &View) -> Result<(), Error> {
         view.require_healthy(&self.record.drained, |it| tolerance::is_tolerated(view, &self.record, it))?;
-        Ok(Replicas::of(view).require_recovery_of(&self.record.replicas)?)
+        Ok(Replicas::of(view).require_as_many_as(&self.record.replicas)?)
+    }
+
+    /// The replicas have caught up too.
+    fn require_recovered(&self, view: &View) -> Result<(), Error> {
+        self.require_working(view)?;
+        Ok(Replicas::of(view).require_as_good_as(&self.record.replicas, &view.cib)?)
     }
 
     fn check(&self, env: &mut Env<'_>, node: &str) -> Result<(), Error> {
@@ -292,16 +299,17 @@ impl<'a> Run<'a> {
 
     fn withdraw(&self, env: &mut Env<'_>, node: &str) -> Result<(), Error> {
         // After an interruption, the check may be long past.
-        let changes = self.until(env, |view| {
+        let (changes, preferences) = self.until(env, |view| {
             if !snapshot::health::is_in_standby(view.node(node)?)
                 && !view.state.config.options.maintenance_mode
             {
                 self.require_recovered(view)?;
             }
             if !self.request.drains() {
-                return Ok(Vec::new());
+                return Ok((Vec::new(), Vec::new()));
             }
-            Ok(drain::predict(view, node, &self.excused())?.found.changes)
+            let departure = steering::departure(view, node, &self.excused(), &self.record.done)?;
+            Ok((departure.outlook.found.changes, departure.preferences))
         })?;
         for change in &changes {
             env.info(RunReport::Effect { text: change.to_string() });
@@ -319,7 +327,12 @@ impl<'a> Run<'a> {
                 is_untouched: self.record.step == Step::Withdraw
                     && !self.record.drained.iter().any(|it| it == node),
             };
-            withdrawal.run(env)?;
+
+            if !preferences.is_empty() {
+                steering::set(env, &preferences)?;
+            }
+            let outcome = withdrawal.run(env);
+            outcome.and(steering::set(env, &[]))?;
         } else {
             set_maintenance(env, true)?;
         }
@@ -505,8 +518,14 @@ impl<'a> Run<'a> {
         let mut watch = Watch::begin(env, &excused)?;
         let outcome = procedure::verify(env, &goal, |env| Ok(self.require_recovered(&watch.observe(env)?)?));
 
-        // A node that may be broken is drained again, unless a service depends on it by now.
-        if outcome.is_err() && self.request.drains() {
+        // A node that may be broken is drained again, unless a service depends on it by now. A low score is no sign of that,
+        // and a drain would only keep its replica from catching up.
+        let is_only_behind =
+            |view: View| self.require_working(&view).is_ok() && self.require_recovered(&view).is_err();
+        if outcome.is_err()
+            && self.request.drains()
+            && !(watch.affected().is_empty() && View::load(env).is_ok_and(is_only_behind))
+        {
             procedure::attempt(env, |env| {
                 drain::predict(&View::load(env)?, node, &self.excused())?;
                 self.update(env, |record| record.step = Step::Return)?;
