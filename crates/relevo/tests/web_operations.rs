@@ -65,6 +65,7 @@ fn undo_brings_a_removed_virtual_ip_back() {
         c.ok("nodo2", "relevo vip remove vip --yes");
         c.ok("nodo2", "pcs resource create LATER ocf:pacemaker:Dummy --wait=60");
         c.browse(&scripts, &format!("undo.mjs {language}"));
+        c.ok("nodo2", "pcs status query resource LATER is-state started && pcs resource delete LATER");
         assert_eq!(configuration(), before);
         c.until("the address is back", |c| c.holders().len() == 1);
     }

@@ -18,6 +18,7 @@ mod protect;
 mod replay;
 mod revoke;
 mod run;
+mod undo;
 mod vip;
 mod vip_members;
 mod vip_nodes;
@@ -60,7 +61,14 @@ pub const COMMANDS: &[(&str, &[Command])] = &[
     ),
     (
         "Automate",
-        &[maintenance::ROLLING, declared::EXPORT, declared::APPLY, metrics_token::COMMAND, revoke::COMMAND],
+        &[
+            maintenance::ROLLING,
+            declared::EXPORT,
+            declared::APPLY,
+            undo::COMMAND,
+            metrics_token::COMMAND,
+            revoke::COMMAND,
+        ],
     ),
 ];
 

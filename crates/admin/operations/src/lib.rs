@@ -40,7 +40,7 @@ pub enum Operation {
     },
     RemoveVirtualIp(String),
     RestoreCheckpoint(String),
-    /// Restores this checkpoint, unless it was written in the middle of a command.
+    /// Reverts the command that follows this checkpoint.
     Undo(String),
     SilenceWarning(String),
     UnsilenceWarning(String),
@@ -56,6 +56,7 @@ impl Operation {
             self,
             Self::Cluster(C::Protect(_) | C::AddVirtualIp(_))
                 | Self::Node(_, N::TestFencing | N::Drain | N::UndoDrain)
+                | Self::Undo(_)
         )
     }
 

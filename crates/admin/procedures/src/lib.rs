@@ -1,5 +1,5 @@
 //! The procedures that change a running cluster in several steps and verify the result: `relevo apply` ([`declared`]),
-//! `relevo drain` and `rolling` ([`maintenance`]), and `relevo protect` ([`protect`]).
+//! `relevo drain` and `rolling` ([`maintenance`]), `relevo protect` ([`protect`]), and `relevo undo` ([`undo`]).
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests make their own files"))]
 
@@ -9,3 +9,4 @@ mod idle;
 pub mod maintenance;
 mod planned_stops;
 pub mod protect;
+pub mod undo;

@@ -23,10 +23,11 @@ await inspect(page, `history-${language}`, language === "en");
 await click(page.locator("tbody tr").nth(1).getByRole("link", { name: say("Undo", "Deshacer") }));
 const effects = (await page.locator(".effects li").allTextContents()).join("\n");
 const expected = say(
-  [/^vip starts on nodo/m, /^LATER stops on nodo\S+ and is deleted\.$/m, /^Undoes .*vip removed/m, /^Also reverts .*LATER created/m],
-  [/^vip se inicia en nodo/m, /^LATER se detiene en nodo/m, /^Deshace .*eliminó recurso vip/m, /^Revierte también .*LATER/m],
+  [/^vip starts on nodo/m, /^Undoes .*vip removed/m],
+  [/^vip se inicia en nodo/m, /^Deshace .*eliminó recurso vip/m],
 );
 for (const sentence of expected) check(sentence.test(effects), `${sentence} is missing: ${effects}`);
+check(!/LATER (stops|se detiene)/.test(effects) && !effects.includes(creation), `the later command is reverted: ${effects}`);
 await inspect(page, `undo-${language}`);
 await apply(page);
 await page.locator("tbody tr").first().getByText(say("Undo of an earlier command", "Se deshizo una orden anterior")).waitFor();

@@ -145,6 +145,21 @@ impl<'a> History<'a> {
         }
     }
 
+    /// The command that follows a checkpoint, if the result of that command is still known.
+    pub fn command_after(&self, checkpoint: &str) -> Option<Revision> {
+        let start = self.versions.iter().find(|version| version.name == checkpoint)?;
+        let all = self.complete();
+        let index =
+            all.iter().position(|version| version.epoch().is_some() && version.epoch() == start.epoch())?;
+        let step = self.steps(all.get(index.checked_sub(1)?..=index)?, 1).pop()?;
+        step.previous.is_some().then_some(step)
+    }
+
+    /// The configuration of a checkpoint, or the current one.
+    pub fn document(&self, name: &str) -> Result<Arc<Document>, String> {
+        document(self.paths, self.live, name)
+    }
+
     /// Whether this checkpoint was written in the middle of a command.
     pub fn is_incomplete(&self, checkpoint: &str) -> bool {
         self.versions.iter().any(|version| version.name == checkpoint && self.is_halfway(version))
@@ -335,6 +350,14 @@ mod tests {
                 ["1", "2", "3", "4"].map(|name| history.is_incomplete(name)),
                 [false, true, true, false]
             );
+        });
+    }
+
+    #[test]
+    fn an_undo_concerns_the_whole_next_command() {
+        with_history(SLOW, |history| {
+            let after = |name| history.command_after(name).map(|step| step.name);
+            assert_eq!(["1", "2", "4", LIVE].map(after), [Some("4".into()), None, Some(LIVE.into()), None]);
         });
     }
 

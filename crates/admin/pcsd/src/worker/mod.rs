@@ -15,4 +15,4 @@ pub mod process;
 mod progress;
 pub mod protocol;
 mod status;
-mod undo;
+pub mod undo;

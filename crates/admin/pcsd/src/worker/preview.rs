@@ -48,24 +48,27 @@ pub(super) fn require_accepted(env: &mut Env<'_>, operation: Operation) -> Resul
 
 /// The preview as sentences.
 pub(super) fn effects(env: &mut Env<'_>, subject: Preview, language: Language) -> Result<Vec<Effect>, Error> {
-    let checkpoint = match &subject {
-        Preview::Operation(Operation::RestoreCheckpoint(number) | Operation::Undo(number)) => {
-            Some(number.clone())
-        }
-        _ => None,
+    let (restored, undone) = match &subject {
+        Preview::Operation(Operation::RestoreCheckpoint(number)) => (Some(number.clone()), None),
+        Preview::Operation(Operation::Undo(number)) => (None, Some(number.clone())),
+        _ => (None, None),
     };
 
     let outlook = simulate(env, subject)?;
     let mut effects = sentences(env, outlook.as_ref(), language)?;
+    // The history would show what ACLs hide.
+    let Some(outlook) = outlook else { return Ok(effects) };
 
-    if let Some((number, outlook)) = checkpoint.zip(outlook) {
+    let mut reversal = web::Reversal::default();
+    if let Some(number) = restored {
         let live = env.load()?;
         let old = admin::checkpoint::read(env.paths, &number)?;
         effects.extend(web::abandoned(language, &outlook, &admin::checkpoint::deleted_services(&old, &live)));
-
-        let reversal = undo::ask_history(env, |history| history.reverted_by(&number))?;
-        effects.extend(reversal.effects(language, Zone::Local(sys::clock::utc_offset_s)));
+        reversal = undo::ask_history(env, |history| history.reverted_by(&number))?;
+    } else if let Some(number) = undone {
+        reversal.steps.extend(undo::ask_history(env, |history| history.command_after(&number))?);
     }
+    effects.extend(reversal.effects(language, Zone::Local(sys::clock::utc_offset_s)));
     Ok(effects)
 }
 
@@ -353,6 +356,53 @@ mod tests {
         let unit = "<clone id='c'><primitive id='hello' class='systemd' type='hello'/></clone></resources>";
         assert!(restore(CIB, &CIB.replace("</resources>", unit)).unwrap_err().contains("stop hello"));
         assert_eq!(restore(&live.to_text().replace("\"60s\"", "\"90s\""), &live.to_text()), Ok(()));
+    }
+
+    /// Undoes the change from `before` to `after` in a cluster that has settled with the latter. Returns the IDs of the
+    /// resources that stop, and of those that remain.
+    fn undone(before: &str, after: &str) -> Result<(Vec<String>, Vec<String>), Error> {
+        let [before, after] = [before, after].map(|text| Document::parse(text).unwrap());
+        let (paths, mut store, mut reports) =
+            (Paths::default(), Untouchable::at_rest(after.clone()), Vec::new());
+        let mut remaining = Vec::new();
+        let forecast = dry_run::predict(&mut Env::new(&paths, &mut store, &mut reports), |env| {
+            procedures::undo::undo(env, &before, &after)?;
+            remaining.extend(Resource::all(&env.load()?).map(|it| it.id().to_string()));
+            Ok(())
+        });
+
+        forecast.outcome?;
+        let stops = forecast.outlook.unwrap().found.changes.into_iter().filter(|it| it.kind == Kind::Stop);
+        Ok((stops.map(|it| it.resource).collect(), remaining))
+    }
+
+    #[test]
+    fn an_undo_leaves_the_service_of_a_virtual_ip_running() {
+        let (stopped, remaining) = undone(CIB, &with_virtual_ip(CIB)).unwrap();
+        assert!(stopped.contains(&"vip".into()) && !stopped.contains(&"hello".into()), "{stopped:?}");
+        assert!(remaining.contains(&"hello".into()) && !remaining.contains(&"vip".into()), "{remaining:?}");
+    }
+
+    #[test]
+    fn an_undo_stops_a_group_unless_it_is_unmanaged() {
+        let with_group = |is_managed: bool| {
+            let members = ["fs", "srv"]
+                .map(|id| format!("<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'/>"));
+            let meta = format!(
+                "<meta_attributes id='m'><nvpair id='r' name='is-managed' value='{is_managed}'/></meta_attributes>"
+            );
+            CIB.replace(
+                "</resources>",
+                &format!("<group id='g'>{meta}{}</group></resources>", members.concat()),
+            )
+        };
+        assert_eq!(undone(CIB, &with_group(true)), Ok((vec!["fs".into(), "srv".into()], vec!["web".into()])));
+
+        let running =
+            what_if::at_rest(Document::parse(&with_group(true)).unwrap(), 0, Zone::Fixed(0)).unwrap();
+        let unmanaged =
+            running.to_text().replace("\"is-managed\" value=\"true\"", "\"is-managed\" value=\"false\"");
+        assert!(undone(CIB, &unmanaged).unwrap_err().to_string().contains("do not stop: fs, srv"));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Restores checkpoints, and asks the configuration history what that reverts.
+//! Undoes commands and restores checkpoints, and asks the configuration history what that reverts.
 
 use admin::checkpoint::{self, CheckpointReport};
 use admin::store::Purpose;
@@ -9,6 +9,10 @@ use crate::web_pages::history::History;
 reports! {
     enum UndoReport {
         HistoryUnreadable { reason: String } = Other("Unable to list the changes that would be reverted: {reason}"),
+        NoCommand { number: String } = Other(
+            "No command is known to follow checkpoint {number:.20}; 'pcs config checkpoint' lists those of this node"
+        ),
+        ChangesMembers = Other("That command has added or removed a node, which cannot be undone"),
     }
 }
 
@@ -19,14 +23,27 @@ pub(super) fn ask_history<T>(env: &mut Env<'_>, question: impl FnOnce(History<'_
     History::read(env.paths, &live, &log).map(question).map_err(unreadable)
 }
 
-/// Restores the checkpoint from before a command.
-pub(super) fn undo(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
-    if ask_history(env, |history| history.is_incomplete(number))? {
-        return Err(Error::failed(CheckpointReport::Halfway { number: number.into() }));
-    }
+/// Undoes the command that follows a checkpoint.
+///
+/// # Errors
+/// If there is no such command, or a later one conflicts with it.
+pub fn undo(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
+    let (before, after) = ask_history(env, |history| {
+        if history.is_incomplete(number) {
+            return Err(Error::failed(CheckpointReport::Halfway { number: number.into() }));
+        }
+        let unknown = || Error::failed(UndoReport::NoCommand { number: number.into() });
+        let command = history.command_after(number).ok_or_else(unknown)?;
+        if command.changes_members {
+            return Err(Error::failed(UndoReport::ChangesMembers));
+        }
 
-    env.store.set_purpose(Purpose::Undo);
-    checkpoint::restore_checked(env, number)
+        let read = |name| {
+            history.document(name).map_err(|reason| Error::failed(UndoReport::HistoryUnreadable { reason }))
+        };
+        Ok((read(number)?, read(&command.name)?))
+    })??;
+    procedures::undo::undo(env, &before, &after)
 }
 
 pub(super) fn restore(env: &mut Env<'_>, number: &str) -> Result<(), Error> {

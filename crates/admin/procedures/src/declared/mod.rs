@@ -217,11 +217,19 @@ fn stoppable(resources: &[Resource<'_>]) -> Vec<String> {
 }
 
 /// The resources that must have stopped before the commit.
-///
-/// The cluster stops the writer of an attribute after the commit instead, as a removed resource. Otherwise the rules that the
-/// file deletes with it would still apply when the attribute disappears, and would stop their services.
 fn stopped_first(cib: &Document, after: &Document, differences: &[Difference]) -> Vec<String> {
-    let mut resources = deleted(cib, differences);
+    without_writers(cib, after, deleted(cib, differences))
+}
+
+/// Those of the deleted resources that must have stopped before `after` is committed.
+///
+/// The cluster stops the writer of an attribute after the commit instead, as a removed resource. Otherwise the rules that
+/// are deleted with it would still apply when the attribute disappears, and would stop their services.
+pub(crate) fn without_writers(
+    cib: &Document,
+    after: &Document,
+    mut resources: Vec<Resource<'_>>,
+) -> Vec<String> {
     let read = |cib: &Document| scheduler::ClusterState::read(cib.clone(), &verify::scheduler_options());
     if !resources.is_empty() && read(after).config.options.stop_removed_resources {
         let state = read(cib);
@@ -232,7 +240,7 @@ fn stopped_first(cib: &Document, after: &Document, differences: &[Difference]) -
     stoppable(&resources)
 }
 
-fn active(state: &State, ids: &[String]) -> Vec<String> {
+pub(crate) fn active(state: &State, ids: &[String]) -> Vec<String> {
     ids.iter().filter(|id| !state.active(id).is_empty() || state.is_stopping(id)).cloned().collect()
 }
 
@@ -248,7 +256,7 @@ fn stops(cib: &Document, applied: &Applied, reports: &mut Reports) -> Vec<String
     if active(&state, &ids).is_empty() { Vec::new() } else { ids }
 }
 
-fn disable(cib: &mut Document, ids: &[String]) {
+pub(crate) fn disable(cib: &mut Document, ids: &[String]) {
     let chosen = Resource::all(cib).filter(|resource| ids.iter().any(|id| id == resource.id()));
     let nodes: Vec<_> = chosen.map(Resource::node).collect();
     nvset::set_meta_of_all(cib, nodes, "target-role", "Stopped");
@@ -350,10 +358,10 @@ fn await_stops(env: &mut Env<'_>, timeout_s: u64, signals: Option<&SignalFd>) ->
 
 /// What [`disable`] overwrites, by resource: the target role in its first set of meta attributes, or an empty text.
 #[derive(Default)]
-struct FormerRoles(HashMap<String, String>);
+pub(crate) struct FormerRoles(HashMap<String, String>);
 
 impl FormerRoles {
-    fn of(cib: &Document, ids: &[String]) -> FormerRoles {
+    pub(crate) fn of(cib: &Document, ids: &[String]) -> FormerRoles {
         let mut roles = HashMap::new();
         for resource in Resource::all(cib).filter(|it| ids.iter().any(|id| id == it.id())) {
             let first = nvset::sets(resource.element(), nvset::SetKind::Meta).next();
@@ -363,7 +371,7 @@ impl FormerRoles {
         FormerRoles(roles)
     }
 
-    fn restored_in(&self, cib: &Document) -> Document {
+    pub(crate) fn restored_in(&self, cib: &Document) -> Document {
         let mut restored = cib.clone();
         let roles: Vec<_> =
             Resource::all(&restored).filter_map(|it| Some((it.node(), self.0.get(it.id())?))).collect();

@@ -120,19 +120,19 @@ actions! {
     )
     .about(WARNING);
 
-    /// Restores the checkpoint from before a command.
+    /// Reverts the command that follows a checkpoint.
     pub static UNDO: Action = Action::new(
         "undo",
         ("Undo", "Deshacer"),
         Privilege::Restore,
-        &[Fixed("pcs config checkpoint restore"), Required(CHECKPOINT)],
+        &[Fixed("relevo undo"), Required(CHECKPOINT)],
         |form| Operation::Undo(form.text(CHECKPOINT)),
     )
     .given(&[CHECKPOINT])
     .replaces_configuration()
     .note(
-        "Returns the whole CIB configuration to its state before this command. Files such as corosync.conf stay as they are.",
-        "Devuelve toda la configuración de la CIB a su estado anterior a esta orden. Los archivos como corosync.conf no cambian.",
+        "Reverts this command. Later changes stay, as do files such as corosync.conf and the service of a virtual IP.",
+        "Revierte esta orden. Los cambios posteriores se mantienen, igual que los archivos como corosync.conf y el servicio de una IP virtual.",
     );
 
     /// A checkpoint contains ACLs as well as resources.

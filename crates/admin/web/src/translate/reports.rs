@@ -3,6 +3,7 @@
 use admin::checkpoint::CheckpointReport;
 use admin::resource::forecast::ForecastReport;
 use admin::{Report, reports};
+use procedures::undo::UndoReport;
 use status::protection::Verdict;
 use vip::{RemovalReport, SiteReport};
 
@@ -45,6 +46,10 @@ pub fn spanish_report(report: &Report) -> Option<String> {
         return Some(spanish_removal(removal));
     }
 
+    if let Some(undo) = report.kind() {
+        return spanish_undo(undo);
+    }
+
     match report.kind()? {
         CheckpointReport::OtherMembers { nodes } => Some(format!(
             "Los nodos del clúster han cambiado desde este checkpoint ({nodes}), así que no se puede restaurar: el clúster \
@@ -67,6 +72,27 @@ pub fn spanish_report(report: &Report) -> Option<String> {
         | CheckpointReport::Unreadable { .. }
         | CheckpointReport::NoConfiguration => None,
     }
+}
+
+fn spanish_undo(report: &UndoReport) -> Option<String> {
+    Some(match report {
+        UndoReport::ChangedSince { id } => {
+            format!(
+                "Esta orden no se puede deshacer, porque otra posterior ha cambiado {id}. Deshaga antes la posterior"
+            )
+        }
+        UndoReport::Dangling { id } => format!(
+            "Esta orden no se puede deshacer, porque {id} haría referencia a algo que no existe. Deshaga antes la orden \
+             posterior que lo añadió o que eliminó su destino"
+        ),
+        UndoReport::StillActive { ids } => format!(
+            "No se ha deshecho nada, porque estos recursos se eliminarían pero no se detienen: {ids}. Compruebe si están \
+             sin gestionar o bloqueados"
+        ),
+        UndoReport::Stopping { .. } | UndoReport::LeftDisabled { .. } | UndoReport::ServiceKept { .. } => {
+            return None;
+        }
+    })
 }
 
 fn spanish_removal(report: &RemovalReport) -> String {
