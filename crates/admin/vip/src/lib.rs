@@ -38,7 +38,7 @@ pub use agents::vip_notify::Role;
 pub use apply::{Detail, apply, predict};
 pub use claim::Claim;
 pub use conversion::plan_conversion;
-pub use manage::{VirtualIp, list, move_to, remove};
+pub use manage::{VirtualIp, ip_of, list, move_to, remove};
 pub use members::{NodeChange, RemovalReport};
 pub use plan::{Plan, plan};
 pub use preference::undo_move;

@@ -59,7 +59,8 @@ pub(super) fn with_address(cib: &Document, ip: IpAddr) -> Option<Resource<'_>> {
     addresses(cib).find(|(_, own)| *own == ip).map(|(resource, _)| resource)
 }
 
-fn ip_of(address: &str) -> Option<IpAddr> {
+/// The IP of an address that is written as `IP[/PREFIX][@INTERFACE]`.
+pub fn ip_of(address: &str) -> Option<IpAddr> {
     address.split(['/', '@']).next()?.parse().ok()
 }
 

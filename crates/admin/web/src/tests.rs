@@ -687,6 +687,24 @@ fn the_forms_that_add_a_node_warn_if_no_device_would_fence_it() {
 }
 
 #[test]
+fn an_existing_virtual_ip_cannot_be_added_again() {
+    let ClusterState::Running(running) = started_cluster(
+        "<primitive id='vip' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='i'>\
+         <nvpair id='a' name='ip' value='192.0.2.1'/></instance_attributes><meta_attributes id='m'>\
+         <nvpair id='o' name='relevo-vip' value='vip'/></meta_attributes></primitive>",
+        "",
+    ) else {
+        panic!()
+    };
+    let refusal = |form: &str| {
+        Panel::new(find("vip").unwrap(), Form::parse(form), Vec::new())
+            .refusal(Some(&running), Language::English)
+    };
+    assert!(refusal("ip=192.0.2.1/24").unwrap().starts_with("192.0.2.1 is already an address of vip"));
+    assert_eq!(refusal("ip=192.0.2.10"), None);
+}
+
+#[test]
 fn a_move_names_the_failure_that_prevents_it() {
     let ClusterState::Running(running) = started_cluster(
         "<primitive id='db' class='lsb' type='x'/>",

@@ -1,5 +1,7 @@
 //! The actions on a virtual IP, which treat its resources as one service.
 
+use std::net::IpAddr;
+
 use cib_model::vip::VirtualIp;
 use operations::{ClusterOperation as C, Operation};
 use privileges::Privilege;
@@ -104,6 +106,7 @@ actions! {
         ],
         |form| add(with_fields(form, Request::default())),
     )
+    .refused_if(existing_address)
     .note(
         "The address runs on one healthy node, and moves to another when that node, its network link or the service fails.",
         "La dirección está en un nodo sano y pasa a otro cuando falla ese nodo, su enlace de red o el servicio.",
@@ -186,6 +189,21 @@ fn in_maintenance(form: &Values<'_>, l: Language) -> Option<String> {
         "The cluster is in maintenance mode, so it moves nothing. Set the property maintenance-mode to false first.",
         "El clúster está en modo de mantenimiento, así que no mueve nada. Ponga antes la propiedad maintenance-mode a false."
     ))
+}
+
+/// The command would update that virtual IP, and remove the settings that this form leaves empty.
+fn existing_address(form: &Values<'_>, l: Language) -> Option<String> {
+    let given = form.list(IP);
+    let ips: Vec<IpAddr> = given.iter().filter_map(|address| vip::ip_of(address)).collect();
+    cib_model::vip::all(&form.running?.cib).iter().find_map(|vip| {
+        let (_, ip) = vip.addresses().find(|(_, ip)| ips.contains(ip))?;
+        let id = vip.id;
+        Some(say!(
+            l,
+            "{ip} is already an address of {id}. To change it, choose \"Edit the virtual IP\" on the page of {id}.",
+            "{ip} ya es una dirección de {id}. Para cambiarla, elija «Editar la IP virtual» en la página de {id}."
+        ))
+    })
 }
 
 fn add(request: Request) -> Operation {
