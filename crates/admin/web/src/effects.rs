@@ -1,6 +1,9 @@
 //! The preview of an action: the scheduler's prediction, as sentences in the viewer's language.
 
-use cib_model::vip::{self, VirtualIp};
+use std::net::IpAddr;
+
+use cib_model::resource::Resource;
+use cib_model::vip::{self, Part, VirtualIp};
 use serde::{Deserialize, Serialize};
 use simulate::what_if::{Change, Kind, Outlook};
 use simulate::why::ReasonKind;
@@ -16,11 +19,22 @@ pub struct Effect {
     pub is_loss: bool,
     /// What it states, if the text also quotes something that may vary by itself, such as the output of a check.
     pub(crate) gist: Option<String>,
+    /// An address that leaves the node which serves the page. The effect concerns only a viewer who may be using it.
+    pub(crate) address: Option<IpAddr>,
 }
 
 impl Effect {
     pub fn new(text: String, is_loss: bool) -> Effect {
-        Effect { text, is_loss, gist: None }
+        Effect { text, is_loss, gist: None, address: None }
+    }
+
+    /// Whether to show it on a page that was requested from `host`. A name other than the node's may stand for any address.
+    pub(crate) fn concerns(&self, host: &str, node: &str) -> bool {
+        let Some(address) = self.address else { return true };
+        match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+            Ok(ip) => ip == address,
+            Err(_) => ![node.split('.').next(), Some("localhost")].contains(&host.split('.').next()),
+        }
     }
 
     /// What is compared between two previews.
@@ -45,8 +59,38 @@ pub fn failed_checks(l: Language, outlook: &Outlook, cib: &xml::Document) -> Vec
         for node in changes.flat_map(|change| &change.to) {
             let Some(text) = failed_check(l, &vip, node) else { continue };
             let gist = Some(format!("a check of {} fails on {node}", vip.id));
-            effects.push(Effect { text, is_loss: true, gist });
+            effects.push(Effect { text, is_loss: true, gist, address: None });
         }
+    }
+    effects
+}
+
+/// A warning for each way in which the change takes the page away from `here`, the node that serves it.
+pub fn lost_page(l: Language, outlook: &Outlook, cib: &xml::Document, here: &str) -> Vec<Effect> {
+    if outlook.scenario.lost.iter().any(|node| node == here) {
+        let text = say!(
+            l,
+            "{here} serves this page, so the page loses its connection and cannot show the result. Log in to another node to \
+             follow it.",
+            "{here} sirve esta página, así que la página perderá la conexión y no podrá mostrar el resultado. Inicie sesión \
+             en otro nodo para seguirlo."
+        );
+        return vec![Effect::new(text, true)];
+    }
+
+    let mut effects = Vec::new();
+    for change in outlook.found.changes.iter().filter(|it| it.from.iter().any(|node| node == here)) {
+        let resource =
+            Resource::find(cib, &change.resource).filter(|it| Part::by_agent(*it) == Some(Part::Address));
+        let Some(ip) = resource.and_then(|it| it.parameter("ip")?.parse::<IpAddr>().ok()) else { continue };
+        let text = say!(
+            l,
+            "If you reach this page through {ip}, your session ends when that address leaves {here}. The action goes on; log \
+             in again to see its result on the overview.",
+            "Si accede a esta página a través de {ip}, su sesión termina cuando esa dirección deje {here}. La acción \
+             continúa; vuelva a iniciar sesión para ver su resultado en el resumen."
+        );
+        effects.push(Effect { address: Some(ip), ..Effect::new(text, false) });
     }
     effects
 }
@@ -145,7 +189,7 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
         let reason = change.obstacle.as_ref().map(|reason| format!(": {}", reason.kind.text(l)));
         let is_loss = change.to.is_empty() && !change.from.is_empty() && change.kind != Kind::Demote;
         let text = format!("{}{}.", change.text(l), reason.unwrap_or_default());
-        effects.push(Effect { text, is_loss, gist: Some(change.text(l)) });
+        effects.push(Effect { text, is_loss, gist: Some(change.text(l)), address: None });
     }
     for (id, node) in &outlook.left_running {
         let text = say!(
@@ -214,6 +258,33 @@ mod tests {
     use simulate::why::Reason;
 
     use super::*;
+
+    #[test]
+    fn a_viewer_is_told_if_the_page_may_leave_with_an_address_or_its_node() {
+        let cib = "<cib><configuration><resources><primitive id='ip' class='ocf' provider='heartbeat' type='IPaddr2'>\
+            <instance_attributes><nvpair name='ip' value='192.0.2.1'/></instance_attributes></primitive></resources>\
+            </configuration></cib>";
+        let cib = xml::Document::parse(cib).unwrap();
+        let [from, to] = ["n1", "n2"].map(|node| vec![node.to_string()]);
+        let mut outlook = Outlook::default();
+        outlook.found.changes.push(Change {
+            resource: "ip".into(),
+            kind: Kind::Move,
+            from,
+            to,
+            obstacle: None,
+        });
+        let is_warned = |outlook: &Outlook, host, here| {
+            lost_page(Language::English, outlook, &cib, here).iter().any(|it| it.concerns(host, here))
+        };
+
+        assert!(is_warned(&outlook, "192.0.2.1", "n1") && is_warned(&outlook, "www.example.com", "n1"));
+        assert!(!is_warned(&outlook, "192.0.2.11", "n1") && !is_warned(&outlook, "n1.example.com", "n1"));
+        assert!(!is_warned(&outlook, "www.example.com", "n2"));
+
+        outlook.scenario.lost.push("n2".into());
+        assert!(is_warned(&outlook, "n2", "n2"));
+    }
 
     #[test]
     fn effects_in_both_languages() {

@@ -29,7 +29,7 @@ use std::sync::Arc;
 
 use base::iso8601::Zone;
 pub use effects::{
-    Effect, Plan, abandoned, effects, failed_check, failed_checks, hidden_effects, pending_fencing,
+    Effect, Plan, abandoned, effects, failed_check, failed_checks, hidden_effects, lost_page, pending_fencing,
 };
 pub use form::Form;
 pub use graph::prepare_graph;
@@ -121,6 +121,8 @@ pub struct Viewer {
     pub language: Language,
     /// The name of this node.
     pub here: String,
+    /// The name or address by which the browser has reached it.
+    pub host: String,
     /// The port of the web UI on the other nodes.
     pub port: u16,
     pub now_s: i64,

@@ -471,7 +471,7 @@ fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Html {
                 }
                 @if let Some(effects) = effects {
                     ul.effects {
-                        @for one in effects { li class=(if one.is_loss { "bad" } else { "" }) { (one.text) } }
+                        @for one in effects.iter().filter(|it| it.concerns(&viewer.host, &viewer.here)) { li class=(if one.is_loss { "bad" } else { "" }) { (one.text) } }
                     }
                 }
                 @if let Some(Plan { steps, .. }) = &panel.plan {

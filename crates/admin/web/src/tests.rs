@@ -44,6 +44,7 @@ fn viewer(rights: Rights) -> Viewer {
         rights,
         language: Language::English,
         here: "n1".into(),
+        host: "n1".into(),
         port: 2224,
         now_s: 1_000,
         zone: Zone::default(),

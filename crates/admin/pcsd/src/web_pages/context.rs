@@ -27,6 +27,11 @@ pub fn language(headers: &HeaderMap) -> Language {
     chosen.unwrap_or_else(|| Language::preferred(wanted.unwrap_or_default()))
 }
 
+fn requested_host(headers: &HeaderMap) -> Option<String> {
+    let authority: axum::http::uri::Authority = headers.get(header::HOST)?.to_str().ok()?.parse().ok()?;
+    Some(authority.host().into())
+}
+
 pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, shown: &Observed) -> Viewer {
     let may = |access| access::is_allowed(&shared.directory, user, access);
     let is_read_only = shown.is_read_only_for(user);
@@ -41,6 +46,7 @@ pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, shown: &Obser
         },
         language: language(headers),
         here: shown.here.clone(),
+        host: requested_host(headers).unwrap_or_else(|| shown.here.clone()),
         port: shared.port,
         now_s: sys::clock::now_s(),
         zone: Zone::Local(sys::clock::utc_offset_s),

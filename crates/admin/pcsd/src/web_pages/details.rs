@@ -90,6 +90,7 @@ pub fn render_log_page(user: &User, page: &LogPage) -> Result<String, String> {
         rights: page.rights,
         language: page.language,
         here: shown.here.clone(),
+        host: shown.here.clone(),
         port: page.port,
         now_s: sys::clock::now_s(),
         zone: base::iso8601::Zone::Local(sys::clock::utc_offset_s),

@@ -97,6 +97,9 @@ fn sentences(env: &mut Env<'_>, outlook: Option<&Outlook>, language: Language) -
 
     let unfenced = resource::forecast::pending(&cib)?.fenced;
     let mut effects = Vec::from_iter(web::pending_fencing(language, &unfenced));
+    if let Ok(here) = env.local_node() {
+        effects.extend(web::lost_page(language, outlook, &cib, &here));
+    }
     effects.extend(web::failed_checks(language, outlook, &snapshot::secrets::masked(cib.into())));
     effects.extend(web::effects(language, outlook));
     Ok(effects)
