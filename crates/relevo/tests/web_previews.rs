@@ -144,6 +144,13 @@ fn moves_and_undo_are_applied_only_as_previewed() {
         dialog.apply().assert_says(CHANGED).assert_says(["vip moves from nodo2", "vip se mueve de nodo2"]);
     }
 
+    // An edit says in the viewer's language what it removes, and that it moves the address.
+    let edit = format!("do=vip-update&resource=vip&ip=172.31.0.100&prefer={NODE_1}");
+    for dialog in sessions.map(|session| session.preview(&edit)) {
+        dialog.assert_says(["Remove the check /usr/bin/test", "Quitar la comprobación /usr/bin/test"]);
+        dialog.assert_says(["vip moves from nodo2", "vip se mueve de nodo2"]);
+    }
+
     // A fault after the preview makes the undo move the address back to the faulty node.
     configure(&format!("pcs node standby {NODE_1}"));
     configure(&format!("pcs node unstandby {NODE_1}"));

@@ -517,7 +517,7 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String], needs_cluste
     let mut plan = takeover.plan(&mut forced_env(context, call))?;
     let advice =
         translation.findings.iter().find(|one| matches!(one.outcome, keepalived::Outcome::Advice(_)));
-    plan.notes.extend(advice.map(ToString::to_string));
+    plan.notes.extend(advice.map(|advice| advice.to_string().into()));
     execute(context, call, plan, Detail::Commands, None)
 }
 
@@ -626,7 +626,7 @@ fn execute(
             lines.push("Plan:".into());
             lines.extend(plan.steps.iter().map(|step| format!("  {step}")));
         }
-        lines.extend(plan.notes.iter().cloned());
+        lines.extend(plan.notes.iter().map(ToString::to_string));
         lines.extend(effects(context, &plan));
     }
     if call.is_json() {

@@ -58,9 +58,11 @@ fn note_unconverted(planner: &mut Planner) {
     for vip in vip::all(&planner.site.cib).iter().filter(|vip| planner.ids.iter().any(|id| id == vip.id)) {
         for (resource, ip) in vip.addresses() {
             if ip.is_ipv6() && resource.parameter("preferred_lft").is_none() {
-                planner.notes.push(format!(
-                    "Outgoing connections may still use {ip} as their source. This ends that, and restarts the address: \
-                     pcs resource update {} preferred_lft=0", resource.id()));
+                let command = format!("pcs resource update {} preferred_lft=0", resource.id());
+                planner.notes.push(base::text!(
+                    "Outgoing connections may still use {ip} as their source. This ends that, and restarts the address: {command}",
+                    "Las conexiones salientes aún pueden usar {ip} como origen. Esto lo evita, y reinicia la dirección: {command}"
+                ));
             }
         }
     }

@@ -132,7 +132,7 @@ fn has_own_timeouts(conf: &Section) -> bool {
 }
 
 /// The sentence of a plan that says when a failed node loses its addresses.
-pub(super) fn detection_note(conf: &Section, moves_only_addresses: bool) -> String {
+pub(super) fn detection_note(conf: &Section, moves_only_addresses: bool) -> base::Text {
     let ring = RingSettings::of(conf);
     let time_ms = if is_in_effect(Some(conf)) && conf.value_in("totem", "consensus").is_none() {
         FAST_TOKEN_MS * 3 / 2
@@ -141,9 +141,10 @@ pub(super) fn detection_note(conf: &Section, moves_only_addresses: bool) -> Stri
     } else {
         ring.token_ms + ring.consensus_ms
     };
-    format!(
-        "A node that is silent, or has lost the cluster's network, counts as failed after {} s.",
-        time_ms as f64 / 1e3
+    let seconds = time_ms as f64 / 1e3;
+    base::text!(
+        "A node that is silent, or has lost the cluster's network, counts as failed after {seconds} s.",
+        "Un nodo que no responde, o que ha perdido la red del clúster, se da por caído tras {seconds} s."
     )
 }
 
@@ -166,7 +167,7 @@ mod tests {
             ("token: 2500", true, "5.5 s"),
             (OF_0_4_0, false, "2.8 s"),
         ] {
-            assert!(detection_note(&conf(totem), moves_only_addresses).contains(expected), "{totem}");
+            assert!(detection_note(&conf(totem), moves_only_addresses).english.contains(expected), "{totem}");
         }
     }
 
@@ -176,7 +177,7 @@ mod tests {
         {
             let before = conf(totem);
             let after = conf_after(Some(&before), begin(Some(&before)).as_slice());
-            assert!(detection_note(&after, true).contains(expected), "{totem}");
+            assert!(detection_note(&after, true).english.contains(expected), "{totem}");
         }
     }
 }

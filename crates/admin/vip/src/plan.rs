@@ -3,6 +3,7 @@
 
 use admin::report::common;
 use admin::{Env, Error, ForceFlag, Report, reports};
+use base::{Text, text};
 use cib_model::id;
 use cib_model::resource::Resource;
 use cib_model::vip::{self, VirtualIp};
@@ -17,9 +18,6 @@ use super::request::{Address, Wanted};
 use super::site::{Site, SiteReport};
 use super::survey::{self, Question, Surveys, failures};
 use super::{QuorumRule, Request, Step, fast, members, new_cluster, notes, place, quorum, repair};
-
-const DEFERRED_PREDICTION: &str = "Where the resources can run is known only after the other steps. If a service would then \
-    be left without a node, the removal is refused, unless it is forced.";
 
 reports! {
     enum PlanReport {
@@ -40,7 +38,7 @@ pub struct Plan {
     /// Empty if everything exists already.
     pub steps: Vec<Step>,
     /// What the steps do, and what the user should know before agreeing, in plain sentences.
-    pub notes: Vec<String>,
+    pub notes: Vec<Text>,
     /// The members that the steps remove although [`Request::removed_nodes`] lacks them. The plan cannot be applied before
     /// [`Plan::confirm_removal`].
     pub unconfirmed: Vec<String>,
@@ -161,7 +159,7 @@ pub(super) struct Planner {
     pub site: Site,
     pub changes: Changes,
     pub ids: Vec<String>,
-    pub notes: Vec<String>,
+    pub notes: Vec<Text>,
     /// Whether a virtual IP is created or converted. An update does not repeat what applies to the whole cluster.
     has_new: bool,
     last: Vec<Step>,
@@ -233,7 +231,13 @@ impl Planner {
             |step: &Step| matches!(step, Step::ChangeNodes(change) if change.brings_node_online());
         let changes_checks = !self.changes.new_checks.is_empty() || !self.changes.obsolete.is_empty();
         if changes_checks || self.site.steps.iter().any(is_entrance) {
-            self.notes.insert(0, DEFERRED_PREDICTION.into());
+            let note = text!(
+                "Where the resources can run is known only after the other steps. If a service would then be left without a \
+                 node, the removal is refused, unless it is forced.",
+                "Solo tras los demás pasos se sabe dónde pueden ejecutarse los recursos. Si entonces un servicio se quedara \
+                 sin nodo, se rechaza quitar el nodo, salvo que se fuerce."
+            );
+            self.notes.insert(0, note);
         } else {
             self.notes.splice(0..0, removal.effects(env, &self.site.cib)?);
         }
@@ -242,7 +246,10 @@ impl Planner {
 
     fn enable_parts(&mut self, id: &str) -> Result<(), Error> {
         for (part, edit) in repair::enable_parts(&mut self.site.cib, id)? {
-            self.notes.push(format!("Enable {part}, which is disabled."));
+            self.notes.push(text!(
+                "Enable {part}, which is disabled.",
+                "Habilitar {part}, que está deshabilitado."
+            ));
             self.changes.main.push(edit);
         }
         Ok(())
@@ -359,7 +366,7 @@ impl Planner {
         }
         self.notes.extend(role_checks.iter().map(|id| notes::of_role_check(id)));
         if self.has_new && !self.site.has_fencing {
-            self.notes.push(notes::NO_FENCING.into());
+            self.notes.push(notes::no_fencing());
         }
         let notes = steps.iter().filter_map(Step::summary).chain(self.notes).collect();
         let absent = self.site.roster.iter().flat_map(members::Roster::absent).collect();

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use admin::cluster;
 use admin::procedure::words;
 use base::shell::word;
+use base::{Text, text};
 use cib_model::Pairs;
 
 use super::edit::Edit;
@@ -61,7 +62,7 @@ pub enum Step {
 
 impl Step {
     /// A sentence for the plan, if the step concerns the whole cluster.
-    pub(super) fn summary(&self) -> Option<String> {
+    pub(super) fn summary(&self) -> Option<Text> {
         match self {
             Step::SetUpCluster { plan, .. } => {
                 let nodes: Vec<String> = plan
@@ -69,9 +70,13 @@ impl Step {
                     .iter()
                     .map(|node| format!("{} ({})", node.name, node.addresses.join(", ")))
                     .collect();
-                Some(format!("Create a cluster of {}.", nodes.join(" and ")))
+                let nodes = super::notes::all_of(&nodes);
+                Some(text!("Create a cluster of {nodes}.", "Crear un clúster con {nodes:#}."))
             }
-            Step::StartCluster => Some("Start the cluster, whose setup was interrupted.".into()),
+            Step::StartCluster => Some(text!(
+                "Start the cluster, whose setup was interrupted.",
+                "Iniciar el clúster, cuya creación se interrumpió."
+            )),
             Step::ChangeNodes(change) => Some(change.summary()),
             _ => None,
         }

@@ -47,7 +47,7 @@ impl Effect {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Plan {
     pub steps: Vec<String>,
-    /// What the user should know, in English.
+    /// What the user should know.
     pub notes: Vec<String>,
 }
 
@@ -229,25 +229,9 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
 
 impl Translate for Change {
     fn spanish(&self) -> String {
-        let (id, [from, to]) =
-            (&self.resource, [&self.from, &self.to].map(|nodes| Language::Spanish.list(nodes)));
-        match self.kind {
-            Kind::Start => format!("{id} se inicia en {to}"),
-            Kind::Stop if self.obstacle.is_some() => {
-                format!("{id} se detiene en {from} y no puede ejecutarse en ningún nodo")
-            }
-            Kind::Stop => format!("{id} se detiene en {from}"),
-            Kind::Move => format!("{id} se mueve de {from} a {to}"),
-            Kind::Restart => format!("{id} se reinicia en {to}"),
-            Kind::Reload => format!("{id} recarga sus parámetros en {to}"),
-            Kind::Promote => format!("{id} se promueve en {to}"),
-            Kind::Demote => format!("{id} se degrada en {to}"),
-            Kind::Nowhere => format!("{id} no puede iniciarse en ningún nodo"),
-            Kind::Unrecovered => format!("{id} sigue en fallo en {from}"),
-            Kind::Stalled => match &self.obstacle {
-                Some(reason) => format!("{id} queda en espera: {}", reason.kind.spanish()),
-                None => format!("{id} queda en espera"),
-            },
+        match (self.kind, &self.obstacle) {
+            (Kind::Stalled, Some(reason)) => format!("{:#}: {}", self.summary(), reason.kind.spanish()),
+            _ => self.summary().spanish,
         }
     }
 }

@@ -88,7 +88,12 @@ pub(super) fn virtual_ip(
         effects = Some(sentences(env, outlook.as_ref(), language)?);
     }
     let steps = plan.steps.iter().map(ToString::to_string).collect();
-    Ok((web::Plan { steps, notes: plan.notes }, effects))
+    let notes = plan
+        .notes
+        .into_iter()
+        .map(|note| if language == Language::Spanish { note.spanish } else { note.english })
+        .collect();
+    Ok((web::Plan { steps, notes }, effects))
 }
 
 fn sentences(env: &mut Env<'_>, outlook: Option<&Outlook>, language: Language) -> Result<Vec<Effect>, Error> {

@@ -9,34 +9,52 @@ use crate::why::ReasonKind;
 
 /// `a, b and c`
 pub fn list(names: &[impl AsRef<str>]) -> String {
+    enumeration(names).english
+}
+
+fn enumeration(names: &[impl AsRef<str>]) -> Text {
     match names.iter().map(AsRef::as_ref).collect::<Vec<_>>().as_slice() {
-        [] => String::new(),
-        [one] => (*one).to_string(),
-        [most @ .., last] => format!("{} and {last}", most.join(", ")),
+        [] => Text::default(),
+        [one] => one.into(),
+        [most @ .., last] => {
+            let most = most.join(", ");
+            text!("{most} and {last}", "{most} y {last}")
+        }
     }
 }
 
-/// One sentence without a full stop, such as `web moves from nodo1 to nodo2`.
+impl Change {
+    /// One sentence without its obstacle and without a full stop, such as `web moves from nodo1 to nodo2`.
+    pub fn summary(&self) -> Text {
+        let id = &self.resource;
+        let [from, to] = [&self.from, &self.to].map(|nodes| enumeration(nodes));
+        match self.kind {
+            Kind::Start => text!("{id} starts on {to}", "{id} se inicia en {to:#}"),
+            Kind::Stop if self.obstacle.is_some() => text!(
+                "{id} stops on {from} and cannot run elsewhere",
+                "{id} se detiene en {from:#} y no puede ejecutarse en ningún nodo"
+            ),
+            Kind::Stop => text!("{id} stops on {from}", "{id} se detiene en {from:#}"),
+            Kind::Move => text!("{id} moves from {from} to {to}", "{id} se mueve de {from:#} a {to:#}"),
+            Kind::Restart => text!("{id} restarts on {to}", "{id} se reinicia en {to:#}"),
+            Kind::Reload => {
+                text!("{id} reloads its parameters on {to}", "{id} recarga sus parámetros en {to:#}")
+            }
+            Kind::Promote => text!("{id} is promoted on {to}", "{id} se promueve en {to:#}"),
+            Kind::Demote => text!("{id} is demoted on {to}", "{id} se degrada en {to:#}"),
+            Kind::Nowhere => text!("{id} cannot start on any node", "{id} no puede iniciarse en ningún nodo"),
+            Kind::Unrecovered => text!("{id} remains failed on {from}", "{id} sigue en fallo en {from:#}"),
+            Kind::Stalled => text!("{id} is stalled", "{id} queda en espera"),
+        }
+    }
+}
+
+/// The summary, or what a stalled resource waits for.
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (id, from, to) = (&self.resource, list(&self.from), list(&self.to));
-        match self.kind {
-            Kind::Start => write!(f, "{id} starts on {to}"),
-            Kind::Stop if self.obstacle.is_some() => {
-                write!(f, "{id} stops on {from} and cannot run elsewhere")
-            }
-            Kind::Stop => write!(f, "{id} stops on {from}"),
-            Kind::Move => write!(f, "{id} moves from {from} to {to}"),
-            Kind::Restart => write!(f, "{id} restarts on {to}"),
-            Kind::Reload => write!(f, "{id} reloads its parameters on {to}"),
-            Kind::Promote => write!(f, "{id} is promoted on {to}"),
-            Kind::Demote => write!(f, "{id} is demoted on {to}"),
-            Kind::Nowhere => write!(f, "{id} cannot start on any node"),
-            Kind::Unrecovered => write!(f, "{id} remains failed on {from}"),
-            Kind::Stalled => match &self.obstacle {
-                Some(reason) => write!(f, "{id} {reason}"),
-                None => write!(f, "{id} is stalled"),
-            },
+        match (self.kind, &self.obstacle) {
+            (Kind::Stalled, Some(reason)) => write!(f, "{} {reason}", self.resource),
+            _ => f.write_str(&self.summary().english),
         }
     }
 }

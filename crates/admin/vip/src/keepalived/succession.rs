@@ -85,7 +85,10 @@ impl Succession {
             return env.settle(Reports(vec![Report::forceable(report)]));
         }
 
-        self.planner.notes.push(format!("{id} stays on {holder}, where keepalived has it."));
+        self.planner.notes.push(base::text!(
+            "{id} stays on {holder}, where keepalived has it.",
+            "{id} se queda en {holder}, donde la tiene keepalived."
+        ));
         self.holders.push(Holder {
             id: id.into(),
             node: holder.clone(),

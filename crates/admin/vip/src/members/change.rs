@@ -8,6 +8,7 @@ use admin::procedure::{self, attempt, without};
 use admin::remote::{self, Host, Remedy};
 use admin::{Env, Error, Force, Report, Reports, Wait, reports};
 use base::shell::word;
+use base::{Text, text};
 use xml::Document;
 
 use super::standing::{Anchor, Links, Listing, Standing};
@@ -19,8 +20,6 @@ use crate::edit::EditReport;
 const JOIN_TIMEOUT_S: u64 = 40;
 /// How long the checks of a new node may take to pass.
 const SUCCESSOR_TIMEOUT_S: u64 = 20;
-
-const NEW_TOKENS: &str = "The remaining nodes get new tokens for pcs, and the old ones are revoked.";
 
 reports! {
     enum ChangeReport {
@@ -101,34 +100,57 @@ impl NodeChange {
     ///
     /// # Errors
     /// If a service would suffer from it, unless that is forced.
-    pub(crate) fn effects(&self, env: &mut Env<'_>, cib: &Document) -> Result<Vec<String>, Error> {
+    pub(crate) fn effects(&self, env: &mut Env<'_>, cib: &Document) -> Result<Vec<Text>, Error> {
         let Action::Remove { nodes, .. } = &self.action else { return Ok(Vec::new()) };
         let found = removal::predict(cib, nodes);
         env.settle(Reports(found.objection.into_iter().map(Report::forceable).collect()))?;
         Ok(found.effects)
     }
 
-    pub(crate) fn summary(&self) -> String {
+    pub(crate) fn summary(&self) -> Text {
+        let tokens = text!(
+            "The remaining nodes get new tokens for pcs, and the old ones are revoked.",
+            "Los nodos restantes reciben tokens nuevos para pcs, y los anteriores se revocan."
+        );
         match &self.action {
-            Action::Synchronize { .. } => "Complete an earlier change of the nodes.".into(),
+            Action::Synchronize { .. } => {
+                text!(
+                    "Complete an earlier change of the nodes.",
+                    "Completar un cambio anterior de los nodos."
+                )
+            }
             Action::Remove { nodes, reached, .. } => {
-                let mut text = format!("Remove {} from the cluster. {NEW_TOKENS}", nodes.join(" and "));
+                let all = crate::notes::all_of(nodes);
+                let mut text = text!(
+                    "Remove {all} from the cluster. {tokens}",
+                    "Quitar {all:#} del clúster. {tokens:#}"
+                );
                 for node in nodes.iter().filter(|node| !reached.contains(node)) {
-                    text += &format!(
-                        " {node} does not answer as a node, so its own configuration is not erased, and it can hold the \
-                         addresses too. Run 'pcs cluster destroy' there before it returns."
+                    text = text!(
+                        "{text} {node} does not answer as a node, so its own configuration is not erased, and it can hold \
+                         the addresses too. Run 'pcs cluster destroy' there before it returns.",
+                        "{text:#} {node} no responde como nodo, así que su configuración no se borra y también puede tener \
+                         las direcciones. Ejecute allí 'pcs cluster destroy' antes de que vuelva."
                     );
                 }
                 text
             }
             Action::Revoke { former } => {
-                format!("Complete the removal of {}. {NEW_TOKENS}", former.join(" and "))
+                let all = crate::notes::all_of(former);
+                text!(
+                    "Complete the removal of {all}. {tokens}",
+                    "Completar la retirada de {all:#}. {tokens:#}"
+                )
             }
             Action::Authenticate { damaged } => {
-                let mut text = "Give the nodes the tokens for pcs that they lack.".to_string();
+                let mut text = text!(
+                    "Give the nodes the tokens for pcs that they lack.",
+                    "Dar a los nodos los tokens para pcs que les faltan."
+                );
                 for node in damaged {
-                    text += &format!(
-                        " The damaged pcs_users.conf of {node} is renamed to pcs_users.conf.damaged."
+                    text = text!(
+                        "{text} The damaged pcs_users.conf of {node} is renamed to pcs_users.conf.damaged.",
+                        "{text:#} El pcs_users.conf dañado de {node} pasa a llamarse pcs_users.conf.damaged."
                     );
                 }
                 text
@@ -138,20 +160,30 @@ impl NodeChange {
                     Vec::from_iter(link.iter().map(|(node, address)| format!("{node} ({address})")))
                         .join(", ")
                 };
-                format!(
-                    "Change the addresses of the nodes: {}.",
-                    Vec::from_iter(links.values().map(link)).join("; ")
+                let links = Vec::from_iter(links.values().map(link)).join("; ");
+                text!(
+                    "Change the addresses of the nodes: {links}.",
+                    "Cambiar las direcciones de los nodos: {links}."
                 )
             }
-            Action::Start { node, is_running: false } => format!("Start the cluster on {node}."),
-            Action::Start { node, is_running: true } => {
-                format!("Wait for {node}, which has no contact with the others.")
+            Action::Start { node, is_running: false } => {
+                text!("Start the cluster on {node}.", "Iniciar el clúster en {node}.")
             }
+            Action::Start { node, is_running: true } => text!(
+                "Wait for {node}, which has no contact with the others.",
+                "Esperar a {node}, que no tiene contacto con los demás."
+            ),
             Action::Admit { node, is_listed, seen, .. } => {
-                let verb = if *is_listed { "Readmit" } else { "Add" };
-                let erasure =
-                    if seen.is_some() { " Its outdated cluster configuration is erased." } else { "" };
-                format!("{verb} the node {} ({}).{erasure}", node.name, node.addresses.join(", "))
+                let verb = if *is_listed { text!("Readmit", "Readmitir") } else { text!("Add", "Añadir") };
+                let node = format!("{} ({})", node.name, node.addresses.join(", "));
+                let text = text!("{verb} the node {node}.", "{verb:#} el nodo {node}.");
+                if seen.is_none() {
+                    return text;
+                }
+                text!(
+                    "{text} Its outdated cluster configuration is erased.",
+                    "{text:#} Se borra su configuración obsoleta del clúster."
+                )
             }
         }
     }

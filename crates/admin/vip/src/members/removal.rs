@@ -30,7 +30,7 @@ reports! {
 #[derive(Debug, Default)]
 pub(super) struct Consequences {
     /// A sentence for each resource that moves, stops or changes its role.
-    pub effects: Vec<String>,
+    pub effects: Vec<base::Text>,
     /// Why the removal needs `--force`.
     pub objection: Option<RemovalReport>,
 }
@@ -64,7 +64,9 @@ fn evacuation(cib: &Document, leaving: &[String]) -> Consequences {
     } else {
         None
     };
-    Consequences { effects: found.changes.iter().map(|change| format!("{change}.")).collect(), objection }
+    let summaries = found.changes.iter().map(|change| (change, change.summary()));
+    let effects = summaries.map(|(change, summary)| base::text!("{change}.", "{summary:#}.")).collect();
+    Consequences { effects, objection }
 }
 
 /// Finds an address of a leaving node for which every other node is less healthy.
@@ -119,14 +121,15 @@ mod tests {
     #[test]
     fn the_moves_are_listed_and_an_earlier_outage_is_no_objection() {
         let found = remove_n2("0", "unused");
-        assert_eq!(found.effects, ["db moves from n2 to n1."]);
+        assert_eq!(found.effects, [base::text!("db moves from n2 to n1.", "db se mueve de n2 a n1.")]);
         assert!(found.objection.is_none(), "{found:?}");
     }
 
     #[test]
     fn a_service_that_cannot_move_is_an_objection() {
         let banned = remove_n2("-INFINITY", "unused");
-        assert_eq!(banned.effects, ["db stops on n2 and cannot run elsewhere."]);
+        let effects: Vec<String> = banned.effects.iter().map(ToString::to_string).collect();
+        assert_eq!(effects, ["db stops on n2 and cannot run elsewhere."]);
         assert!(
             matches!(&banned.objection, Some(RemovalReport::WouldStop { ids, .. }) if ids == "db"),
             "{banned:?}"
