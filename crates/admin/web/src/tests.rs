@@ -157,6 +157,29 @@ fn the_timeline_has_availability_phases_and_gaps() {
 }
 
 #[test]
+fn the_timeline_of_a_large_cluster_shows_the_resources_that_were_down() {
+    let resources: String =
+        (0..500).map(|n| format!("<primitive id='r{n}' class='lsb' type='x'/>")).collect();
+    let state = started_cluster(&resources, "");
+    let ClusterState::Running(running) = &state else { panic!() };
+    let entry = |at_s: u32, n: u32, operation: &str, failure: &str| {
+        let line = format!(
+            r#"{{"at_ms":{at_s}000,"event":"operation","resource":"r{n}","operation":"{operation}","node":"n1","took_ms":1,"failure":{failure}}}"#
+        );
+        event_log::Entry::read(&line).unwrap()
+    };
+    let starts = (0..500).map(|n| entry(100, n, "start", "null"));
+    let entries =
+        starts.chain([entry(200, 499, "monitor", "\"not running\""), entry(201, 499, "stop", "null")]);
+
+    let log = EventLog::new(entries.collect(), Vec::new(), Some(&running.snapshot));
+    let viewer = Viewer { details: Details::Events(Arc::new(log)), ..viewer(ALL) };
+    let page = document(&state, &View::Timeline(Filter::default()), &viewer, None, None);
+    assert!(page.contains("60 of 500") && page.contains(">r499<") && !page.contains(">r498<"));
+    assert!(page.len() < 500_000, "{}", page.len());
+}
+
+#[test]
 fn lists_are_filtered() {
     for (address, count) in [
         ("resources?q=IPADDR2+10.0", "1 of 1"),

@@ -29,6 +29,8 @@ const LANE_HEIGHT: usize = 20;
 const LABELLED_MIN: f64 = 6.0;
 /// The number of node colours in the style sheet.
 const COLOURS: usize = 8;
+/// A row takes about 5 kB. The filter finds the other resources.
+const ROWS_MAX: usize = 60;
 const FAILOVERS_MAX: usize = 50;
 const GAPS_MAX: usize = 20;
 
@@ -101,16 +103,28 @@ fn content(snapshot: &Snapshot, log: &EventLog, filter: &Filter, view: &View, vi
     }
     let figures: BTreeMap<&str, &Availability> =
         summary.resources.iter().map(|one| (one.resource.as_str(), one)).collect();
-    let rows: Vec<_> = primitives
+    let mut rows: Vec<_> = primitives
         .iter()
         .filter_map(|(one, _)| Some((*figures.get(one.id.as_str())?, log.history.resources.get(&one.id)?)))
         .collect();
+    let is_cut = rows.len() > ROWS_MAX;
+    if is_cut {
+        rows.sort_by_key(|(figures, _)| std::cmp::Reverse(figures.down_ms));
+        rows.truncate(ROWS_MAX);
+    }
+
     let chart = Chart::new(snapshot, &summary, &rows, viewer);
     html! {
         section.panel {
             div.tools {
                 (filter_form(l, view, filter, select("show", l.say("Period", "Periodo"), &filter.show, &periods)))
                 (match_count(l, rows.len(), primitives.len()))
+            }
+            @if is_cut {
+                p.soft { (l.say(
+                    "These resources have had the most downtime. Use the filter to see others.",
+                    "Estos recursos son los que más tiempo han estado caídos. Use el filtro para ver otros.",
+                )) }
             }
             (chart.legend())
             div.scroll { table.timeline {
