@@ -278,8 +278,8 @@ fn play(
     until: Until,
     options: &Settings,
 ) -> Result<Played, Error> {
-    let mut request =
-        Request { injections, zone: options.zone, quiet: true, ..Request::full(options.now_s, None) };
+    let Settings { now_s, zone, sanitized, .. } = *options;
+    let mut request = Request { injections, zone, sanitized, quiet: true, ..Request::full(now_s, None) };
     let mut played =
         Played { state: cib, fenced: Vec::new(), passing: Passing::default(), is_settled: false };
     let mut was_incomplete = false;
@@ -292,7 +292,7 @@ fn play(
         request.injections = Injections::default();
         let (Some(schedule), Some(mut output)) = (run.decided, run.output) else { break };
         let did = note_actions(&schedule, &mut played.fenced, &mut played.passing);
-        remote::record_fencing(&mut output, &schedule, options.now_s);
+        remote::record_fencing(&mut output, &schedule, now_s);
         writers.follow(&schedule.state, executed(&schedule), &mut output);
         played.state = output;
 

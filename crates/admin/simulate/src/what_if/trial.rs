@@ -78,11 +78,11 @@ impl Trial {
         Trial::with_writers(cib, Settings { now_s, zone, ..Settings::default() }, Writers::default())
     }
 
-    /// A trial in which a check that starts has no result, instead of being taken to pass.
+    /// A trial in which a check that starts has no result, instead of being taken to pass. The secrets of the CIB may be masked.
     pub(crate) fn without_assumptions(cib: Document, now_s: i64, zone: Zone) -> Result<Trial, Error> {
         let mut writers = Writers::default();
         writers.assumes_nothing = true;
-        Trial::with_writers(cib, Settings { now_s, zone, ..Settings::default() }, writers)
+        Trial::with_writers(cib, Settings { now_s, zone, sanitized: true, ..Settings::default() }, writers)
     }
 
     fn with_writers(cib: Document, options: Settings, mut writers: Writers) -> Result<Trial, Error> {
