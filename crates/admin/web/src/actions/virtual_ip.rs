@@ -309,6 +309,7 @@ fn with_fields(form: &Values<'_>, old: Request) -> Request {
         preferred.extend(earlier.iter().filter(|node| earlier.len() > 1 && **node != first).cloned());
     }
 
+    let former_count = timed_checks(&old);
     let mut request = Request {
         addresses: form.list(IP),
         service: form.optional(SERVICE),
@@ -317,5 +318,27 @@ fn with_fields(form: &Values<'_>, old: Request) -> Request {
         ..old
     };
     request.set_preferred(&preferred);
+
+    // The form has no fields for the options of a check, so they go with the check.
+    let count = timed_checks(&request);
+    if count < former_count {
+        drop_first(&mut request.interval, count);
+        drop_first(&mut request.timeout, count);
+        drop_first(&mut request.fall, count);
+        drop_first(&mut request.rise, count);
+        drop_first(&mut request.user, count);
+    }
     request
+}
+
+/// The service is part of the first check, or takes its place.
+fn timed_checks(request: &Request) -> usize {
+    request.checks.len().max(usize::from(request.service.is_some())) + request.required.len()
+}
+
+/// A single value applies to all `remaining` checks.
+fn drop_first<T>(values: &mut Vec<T>, remaining: usize) {
+    if values.len() > remaining {
+        values.remove(0);
+    }
 }
