@@ -33,6 +33,7 @@ mod moves;
 mod older_releases;
 mod pacemaker;
 mod predict;
+mod previews;
 mod protect;
 mod remote;
 mod remote_suite;

@@ -9,18 +9,18 @@ const CHANGED: [&str; 2] =
 
 /// A session of `hacluster` at nodo1, in one language.
 #[derive(Clone, Copy)]
-struct Session<'a> {
+pub struct Session<'a> {
     c: &'a Cluster,
     is_spanish: bool,
 }
 
 /// A page with an open form.
-struct Dialog<'a> {
+pub struct Dialog<'a> {
     session: Session<'a>,
-    page: String,
+    pub page: String,
 }
 
-fn sessions(c: &Cluster) -> [Session<'_>; 2] {
+pub fn sessions(c: &Cluster) -> [Session<'_>; 2] {
     let all = [false, true].map(|is_spanish| Session { c, is_spanish });
     all[0].request("login", &format!("-d username=hacluster -d password={PASSWORD}"));
     all
@@ -31,7 +31,7 @@ impl<'a> Session<'a> {
         if self.is_spanish { spanish } else { english }
     }
 
-    fn request(self, path: &str, options: &str) -> Dialog<'a> {
+    pub fn request(self, path: &str, options: &str) -> Dialog<'a> {
         let language = self.say(["en", "es"]);
         let curl = format!("curl -skL -c /run/jar -b /run/jar -H 'Accept-Language: {language}'");
         let page = self.c.ok("host", &format!("{curl} {options} 'https://{NODE_1}:2224/{path}'"));
@@ -39,19 +39,19 @@ impl<'a> Session<'a> {
     }
 
     /// A form whose fields have been entered, after "Preview".
-    fn preview(self, fields: &str) -> Dialog<'a> {
+    pub fn preview(self, fields: &str) -> Dialog<'a> {
         self.request("manage/do", &format!("-d 'fixed=yes&step=look&{fields}'"))
     }
 }
 
 impl<'a> Dialog<'a> {
-    fn form(&self) -> &str {
+    pub fn form(&self) -> &str {
         let panel = self.page.split_once("id=\"panel\"").map_or("", |(_, rest)| rest);
         panel.split("</section>").next().unwrap()
     }
 
     /// Sends the hidden fields of the form, and these further ones.
-    fn apply_with(&self, fields: &str) -> Dialog<'a> {
+    pub fn apply_with(&self, fields: &str) -> Dialog<'a> {
         assert!(self.can_apply(), "{}", self.page);
         let mut options = format!("-d 'step=go&{fields}'");
         for input in self.form().split("<input type=\"hidden\" name=\"").skip(1) {
@@ -65,7 +65,7 @@ impl<'a> Dialog<'a> {
         self.apply_with("")
     }
 
-    fn can_apply(&self) -> bool {
+    pub fn can_apply(&self) -> bool {
         self.form().contains("value=\"go\"")
     }
 
@@ -76,7 +76,7 @@ impl<'a> Dialog<'a> {
 }
 
 /// The actions that pcsd at nodo1 has run.
-fn finished_actions(c: &Cluster) -> usize {
+pub fn finished_actions(c: &Cluster) -> usize {
     let log = c.ok("nodo1", "cat /var/log/pcsd/pcsd.log");
     log.lines().filter(|line| line.ends_with(": done") || line.ends_with(": failed")).count()
 }
