@@ -515,8 +515,24 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String], needs_cluste
     let mut plan = takeover.plan(&mut forced_env(context, call))?;
     let advice =
         translation.findings.iter().find(|one| matches!(one.outcome, keepalived::Outcome::Advice(_)));
-    plan.notes.extend(advice.map(ToString::to_string));
+    plan.notes.extend(advice.map(|advice| advice.to_string().into()));
     execute(context, call, plan, Detail::Commands, None)
+}
+
+/// What a plan does to the resources, unless it merely starts new ones, which its notes say already.
+fn effects(context: &mut Context<'_>, plan: &vip::Plan) -> Vec<String> {
+    let Some(forecast) = vip::predict(&mut context.env(), plan) else { return Vec::new() };
+    let outlook = match forecast.outlook {
+        Ok(outlook) => outlook,
+        Err(why) => return vec![format!("The effect on resources cannot be predicted: {why}.")],
+    };
+
+    let is_update =
+        context.load().is_ok_and(|cib| plan.ids.iter().any(|id| cib_model::vip::find(&cib, id).is_some()));
+    let only_starts = outlook.found.changes.iter().all(|it| it.kind == simulate::what_if::Kind::Start);
+    let mut lines = if is_update || !only_starts { outlook.lines() } else { Vec::new() };
+    lines.extend(forecast.outcome.err().map(|error| format!("A step would fail: {error}")));
+    lines
 }
 
 fn remove(context: &mut Context<'_>, call: &Call) -> Outcome {
@@ -608,7 +624,8 @@ fn execute(
             lines.push("Plan:".into());
             lines.extend(plan.steps.iter().map(|step| format!("  {step}")));
         }
-        lines.extend(plan.notes.iter().cloned());
+        lines.extend(plan.notes.iter().map(ToString::to_string));
+        lines.extend(effects(context, &plan));
     }
     if call.is_json() {
         context.info(lines.join("\n"));

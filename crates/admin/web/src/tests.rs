@@ -44,6 +44,7 @@ fn viewer(rights: Rights) -> Viewer {
         rights,
         language: Language::English,
         here: "n1".into(),
+        host: "n1".into(),
         port: 2224,
         now_s: 1_000,
         zone: Zone::default(),
@@ -153,6 +154,29 @@ fn the_timeline_has_availability_phases_and_gaps() {
         "{failover}"
     );
     assert!(text("/manage/failover?id=1").contains("Not found"));
+}
+
+#[test]
+fn the_timeline_of_a_large_cluster_shows_the_resources_that_were_down() {
+    let resources: String =
+        (0..500).map(|n| format!("<primitive id='r{n}' class='lsb' type='x'/>")).collect();
+    let state = started_cluster(&resources, "");
+    let ClusterState::Running(running) = &state else { panic!() };
+    let entry = |at_s: u32, n: u32, operation: &str, failure: &str| {
+        let line = format!(
+            r#"{{"at_ms":{at_s}000,"event":"operation","resource":"r{n}","operation":"{operation}","node":"n1","took_ms":1,"failure":{failure}}}"#
+        );
+        event_log::Entry::read(&line).unwrap()
+    };
+    let starts = (0..500).map(|n| entry(100, n, "start", "null"));
+    let entries =
+        starts.chain([entry(200, 499, "monitor", "\"not running\""), entry(201, 499, "stop", "null")]);
+
+    let log = EventLog::new(entries.collect(), Vec::new(), Some(&running.snapshot));
+    let viewer = Viewer { details: Details::Events(Arc::new(log)), ..viewer(ALL) };
+    let page = document(&state, &View::Timeline(Filter::default()), &viewer, None, None);
+    assert!(page.contains("60 of 500") && page.contains(">r499<") && !page.contains(">r498<"));
+    assert!(page.len() < 500_000, "{}", page.len());
 }
 
 #[test]
@@ -684,6 +708,24 @@ fn the_forms_that_add_a_node_warn_if_no_device_would_fence_it() {
         assert!(panel.caution_for(Some(&fenced_by("n1 n2")), Language::English).is_some(), "{name}");
         assert_eq!(panel.caution_for(Some(&unfenced), Language::English), None, "{name}");
     }
+}
+
+#[test]
+fn an_existing_virtual_ip_cannot_be_added_again() {
+    let ClusterState::Running(running) = started_cluster(
+        "<primitive id='vip' class='ocf' provider='heartbeat' type='IPaddr2'><instance_attributes id='i'>\
+         <nvpair id='a' name='ip' value='192.0.2.1'/></instance_attributes><meta_attributes id='m'>\
+         <nvpair id='o' name='relevo-vip' value='vip'/></meta_attributes></primitive>",
+        "",
+    ) else {
+        panic!()
+    };
+    let refusal = |form: &str| {
+        Panel::new(find("vip").unwrap(), Form::parse(form), Vec::new())
+            .refusal(Some(&running), Language::English)
+    };
+    assert!(refusal("ip=192.0.2.1/24").unwrap().starts_with("192.0.2.1 is already an address of vip"));
+    assert_eq!(refusal("ip=192.0.2.10"), None);
 }
 
 #[test]

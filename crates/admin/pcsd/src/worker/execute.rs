@@ -9,7 +9,7 @@ use admin::host::{self, PcsdStatus};
 use admin::qdevice::certificates;
 use admin::report::common;
 use admin::resource::Adjacent;
-use admin::store::FileStore;
+use admin::store::{FileStore, Purpose};
 use admin::{Env, Error, ForceFlag, Wait, defaults, node, property, reports, resource, sbd};
 use base::FenceAction;
 use cib_model::Pairs;
@@ -71,8 +71,10 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         Operation::SetOperationDefaults(pairs) => {
             defaults::update(env, defaults::Section::Operations, &Pairs(pairs))
         }
-        // A preview works on a copy of the CIB, and sends nothing.
-        Operation::AddNotification { id, channel, options, is_tested: true } if env.store.is_live() => {
+        // A preview sends nothing.
+        Operation::AddNotification { id, channel, options, is_tested: true }
+            if env.store.is_live() && !admin::dry_run::is_on() =>
+        {
             admin::notification::add_tested(env, Some(&id), &channel, &options).map(drop)
         }
         Operation::AddNotification { id, channel, options, .. } => {
@@ -83,7 +85,10 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         Operation::MoveVirtualIp { id, node } => vip::move_to(env, &id, node.as_deref()).map(drop),
         Operation::RemoveVirtualIp(id) => vip::remove(env, &id),
         Operation::RestoreCheckpoint(number) => undo::restore(env, &number),
-        Operation::Undo(number) => undo::undo(env, &number),
+        Operation::Undo(number) => {
+            env.store.set_purpose(Purpose::Undo);
+            undo::undo(env, &number)
+        }
         Operation::SilenceWarning(key) => admin::warnings::silence(env, &[key]),
         Operation::UnsilenceWarning(key) => admin::warnings::unsilence(env, &[key]),
         Operation::Local(operation) => return on_local_files(env, operation),
@@ -203,10 +208,6 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
     }
 }
 
-pub(super) fn drain(env: &mut Env<'_>, node: String, is_dry_run: bool) -> Result<(), Error> {
-    maintenance::drain(env, &Drain { node, may_stop: Vec::new(), timeout_s: DRAIN_TIMEOUT_S, is_dry_run })
-}
-
 fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<(), Error> {
     use NodeOperation as N;
     let names = vec![name.clone()];
@@ -218,7 +219,11 @@ fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<
     };
     match operation {
         N::Standby(enabled) => node::set_mode(env, &mode(node::Mode::Standby, enabled, names)),
-        N::Drain => drain(env, name, false),
+        N::Drain => {
+            let request =
+                Drain { node: name, may_stop: Vec::new(), timeout_s: DRAIN_TIMEOUT_S, is_dry_run: false };
+            maintenance::drain(env, &request)
+        }
         N::UndoDrain => {
             // The probes precede the change of the CIB, so they must not run for a user whose ACLs forbid that change.
             super::preview::require_accepted(env, Operation::Node(name.clone(), N::Standby(false)))?;

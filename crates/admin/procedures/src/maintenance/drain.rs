@@ -72,7 +72,9 @@ pub struct Drain {
 /// Before any change, if a service would stop or stay. If the services do not work afterwards, in which case the
 /// standby is undone where that is safe.
 pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
-    let _lock = if request.is_dry_run { None } else { Some(lock(env)?) };
+    // A preview plays the steps on a copy, whereas `--dry-run` ends before them.
+    let is_preview = admin::dry_run::is_on();
+    let _lock = if request.is_dry_run || is_preview { None } else { Some(lock(env)?) };
     let view = View::load(env)?;
     let node = node_name(&view, &request.node)?;
 
@@ -99,7 +101,7 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
     {
         env.warn(DrainReport::LastVote { node: node.clone() });
     }
-    if view.require_online(&node).is_ok() && !strays::units(&view.cib).is_empty() {
+    if !is_preview && view.require_online(&node).is_ok() && !strays::units(&view.cib).is_empty() {
         inquiry::ask_anyhow(env, &node, Topic::EnabledUnits).unwrap_or_default().report(env);
     }
     if request.is_dry_run {
@@ -107,6 +109,9 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
     }
 
     planned_stops::record(env, &node, &with_members(&view.cib, &request.may_stop)?)?;
+    if is_preview {
+        return set_standby(env, &node, true);
+    }
 
     let is_untouched = !view.is_in_standby(&node);
     let withdrawal = Withdrawal {
@@ -270,7 +275,10 @@ pub fn undo_drain(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<(), E
     let mut excused = down_before.clone();
     let mut changes = Vec::new();
     if let Ok((outlook, after)) = simulate(&view, |env| set_standby(env, &node, false)) {
-        excused = &down_before & &after.unavailable();
+        // A service that waits for a check may stay down.
+        if !outlook.found.doubts.iter().any(|it| matches!(it.cause, what_if::Unknown::Check { .. })) {
+            excused = &down_before & &after.unavailable();
+        }
         changes = outlook.found.changes;
     }
     excused.extend(view.flapping_except(&changes));
@@ -358,15 +366,24 @@ pub(super) fn set_standby(env: &mut Env<'_>, node: &str, enabled: bool) -> Resul
 /// Runs an operation on a copy of the CIB. Returns what the cluster would do, and its state afterwards.
 pub(super) fn simulate(
     view: &View,
-    operation: impl FnOnce(&mut Env<'_>) -> Result<(), Error>,
+    operation: impl Fn(&mut Env<'_>) -> Result<(), Error>,
 ) -> Result<(Outlook, View), Error> {
+    simulate_steps(view, &[&operation])
+}
+
+type Edit<'a> = &'a dyn Fn(&mut Env<'_>) -> Result<(), Error>;
+
+/// As [`simulate`], for operations after each of which the cluster settles.
+pub(super) fn simulate_steps(view: &View, steps: &[Edit<'_>]) -> Result<(Outlook, View), Error> {
     let failed = |error: what_if::Error| forecast::failed(&error);
     let mut trial = forecast::trial(view.cib.clone()).map_err(failed)?;
 
-    let mut store = MemoryStore(trial.cib().clone());
-    operation(&mut Env::new(&Paths::default(), &mut store, &mut Vec::new()))?;
-    trial.replace(store.0);
-    trial.settle(Default::default()).map_err(failed)?;
+    for step in steps {
+        let mut store = MemoryStore(trial.cib().clone());
+        step(&mut Env::new(&Paths::default(), &mut store, &mut Vec::new()))?;
+        trial.replace(store.0);
+        trial.settle(Default::default()).map_err(failed)?;
+    }
 
     let after = View::new(trial.cib().clone(), Default::default())?;
     let outlook = trial.finish(Scenario::default()).map_err(failed)?;
@@ -407,6 +424,15 @@ pub fn predict_evacuation(cib: &Document, nodes: &[String]) -> Result<Evacuation
 
 /// What draining a node would do, unless it would leave something on the node or take a service down.
 pub(super) fn predict(view: &View, node: &str, excused: &BTreeSet<String>) -> Result<Outlook, Error> {
+    predict_with_state(view, node, excused).map(|(outlook, _)| outlook)
+}
+
+/// As [`predict`], with the state afterwards.
+pub(super) fn predict_with_state(
+    view: &View,
+    node: &str,
+    excused: &BTreeSet<String>,
+) -> Result<(Outlook, View), Error> {
     let must_move = |id: &String| view.is_service(id) && !excused.contains(id);
     if view.require_online(node).is_ok() && view.active_on(node).iter().any(must_move) {
         forecast::require_no_pending_fencing(&view.cib)?;
@@ -427,5 +453,5 @@ pub(super) fn predict(view: &View, node: &str, excused: &BTreeSet<String>) -> Re
             Report::new(Obstacle::WouldStop { node: node.into(), problems }).try_next(next),
         ));
     }
-    Ok(outlook)
+    Ok((outlook, after))
 }

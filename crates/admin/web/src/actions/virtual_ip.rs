@@ -1,5 +1,7 @@
 //! The actions on a virtual IP, which treat its resources as one service.
 
+use std::net::IpAddr;
+
 use cib_model::vip::VirtualIp;
 use operations::{ClusterOperation as C, Operation};
 use privileges::Privilege;
@@ -104,6 +106,7 @@ actions! {
         ],
         |form| add(with_fields(form, Request::default())),
     )
+    .refused_if(existing_address)
     .note(
         "The address runs on one healthy node, and moves to another when that node, its network link or the service fails.",
         "La dirección está en un nodo sano y pasa a otro cuando falla ese nodo, su enlace de red o el servicio.",
@@ -186,6 +189,21 @@ fn in_maintenance(form: &Values<'_>, l: Language) -> Option<String> {
         "The cluster is in maintenance mode, so it moves nothing. Set the property maintenance-mode to false first.",
         "El clúster está en modo de mantenimiento, así que no mueve nada. Ponga antes la propiedad maintenance-mode a false."
     ))
+}
+
+/// The command would update that virtual IP, and remove the settings that this form leaves empty.
+fn existing_address(form: &Values<'_>, l: Language) -> Option<String> {
+    let given = form.list(IP);
+    let ips: Vec<IpAddr> = given.iter().filter_map(|address| vip::ip_of(address)).collect();
+    cib_model::vip::all(&form.running?.cib).iter().find_map(|vip| {
+        let (_, ip) = vip.addresses().find(|(_, ip)| ips.contains(ip))?;
+        let id = vip.id;
+        Some(say!(
+            l,
+            "{ip} is already an address of {id}. To change it, choose \"Edit the virtual IP\" on the page of {id}.",
+            "{ip} ya es una dirección de {id}. Para cambiarla, elija «Editar la IP virtual» en la página de {id}."
+        ))
+    })
 }
 
 fn add(request: Request) -> Operation {
@@ -291,6 +309,7 @@ fn with_fields(form: &Values<'_>, old: Request) -> Request {
         preferred.extend(earlier.iter().filter(|node| earlier.len() > 1 && **node != first).cloned());
     }
 
+    let former_count = timed_checks(&old);
     let mut request = Request {
         addresses: form.list(IP),
         service: form.optional(SERVICE),
@@ -299,5 +318,27 @@ fn with_fields(form: &Values<'_>, old: Request) -> Request {
         ..old
     };
     request.set_preferred(&preferred);
+
+    // The form has no fields for the options of a check, so they go with the check.
+    let count = timed_checks(&request);
+    if count < former_count {
+        drop_first(&mut request.interval, count);
+        drop_first(&mut request.timeout, count);
+        drop_first(&mut request.fall, count);
+        drop_first(&mut request.rise, count);
+        drop_first(&mut request.user, count);
+    }
     request
+}
+
+/// The service is part of the first check, or takes its place.
+fn timed_checks(request: &Request) -> usize {
+    request.checks.len().max(usize::from(request.service.is_some())) + request.required.len()
+}
+
+/// A single value applies to all `remaining` checks.
+fn drop_first<T>(values: &mut Vec<T>, remaining: usize) {
+    if values.len() > remaining {
+        values.remove(0);
+    }
 }
