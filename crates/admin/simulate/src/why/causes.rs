@@ -4,7 +4,7 @@ use base::{OcfExit, Score, Task, text};
 use cib_model::resource::Resource;
 use cib_model::rules::{self, RuleInput};
 use cib_model::status::Record;
-use cib_model::vip::{CONSTRAINT_PREFIX, CheckResult, Level};
+use cib_model::vip::{self, CONSTRAINT_PREFIX, CheckResult, Level};
 use scheduler::constraints::{self, Colocation, Location, TicketConstraint};
 use scheduler::observed::{self, BanReason};
 use scheduler::placement::ScoreReason;
@@ -200,6 +200,13 @@ fn of_location(state: &ClusterState, location: &Location, node: NodeIdx) -> Reas
         }
 
         let result = CheckResult::read(&state.config.cib, node, name);
+        let all = vip::all(&state.config.cib);
+        let tests_role =
+            all.iter().flat_map(|it| &it.checks).any(|it| it.resource.id() == name && it.tests_role());
+        if tests_role && result.level == Some(Level::Failed) {
+            return of_role_check(state, location, name, node);
+        }
+
         let text = match result.problem().filter(|_| result.level == Some(Level::Failed)) {
             Some(why) => text!("a check fails on {node} ({why})", "una comprobación falla en {node} ({why})"),
             None => text!("a check has yet to pass on {node}", "falta superar una comprobación en {node}"),
@@ -224,6 +231,33 @@ fn of_location(state: &ClusterState, location: &Location, node: NodeIdx) -> Reas
     let kind =
         ReasonKind::Location { constraint, rule: location.rule.map(|_| location.id.to_string()), facts };
     Reason::new(&location.id, kind, Some(remedy))
+}
+
+/// A node without the role needs no repair, and giving it the role could make a second primary.
+fn of_role_check(state: &ClusterState, location: &Location, check: &str, node: &str) -> Reason {
+    let cib = &state.config.cib;
+    let online = state.nodes().filter(|(_, own)| own.online).map(|(node, _)| &*node.name);
+    let results = Vec::from_iter(online.map(|node| (node, CheckResult::read(cib, node, check))));
+    if results.iter().any(|(_, result)| result.level != Some(Level::Failed)) {
+        let text = text!(
+            "{node} does not have the role that {check} tests",
+            "{node} no tiene el rol que comprueba {check}"
+        );
+        return Reason::new(&location.id, ReasonKind::Check(text), None);
+    }
+
+    let quotations =
+        results.iter().filter_map(|(node, result)| Some(format!("{node}: {}", result.problem()?)));
+    let words = Vec::from_iter(quotations).join("; ");
+    let text = text!(
+        "no online node has the role that {check} tests ({words})",
+        "ningún nodo en línea tiene el rol que comprueba {check} ({words})"
+    );
+    let advice = text!(
+        "find out why no node has that role; relevo vip shows the checks",
+        "averigüe por qué ningún nodo tiene ese rol; relevo vip muestra las comprobaciones"
+    );
+    Reason::new(&location.id, ReasonKind::Check(text), Some(Remedy::Manual(advice)))
 }
 
 fn attribute_fact(state: &ClusterState, node: NodeIdx, name: &str, effect: FactEffect) -> Fact {

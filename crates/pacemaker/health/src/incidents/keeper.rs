@@ -258,6 +258,9 @@ impl Keeper {
                 continue;
             }
 
+            if matches!(entry.event, Event::Operation { .. }) {
+                self.claim_for_retry(rows, &claims);
+            }
             for claim in claims {
                 if !self.join(rows, &claim, is_fencing) {
                     self.open(rows, claim, None, entry.at_ms, step);
@@ -269,6 +272,19 @@ impl Keeper {
             }
         }
         opener
+    }
+
+    /// If a service that is down fails again, what its recovery interrupts belongs to its row. In a row of its own, that would be
+    /// sent as resolved in the middle of the outage.
+    fn claim_for_retry(&self, rows: &mut [Row], claims: &[Claim]) {
+        let Some((own, interrupted)) = claims.split_first() else { return };
+        let is_new = |claim: &&Claim| !rows.iter().any(|row| row.claims.contains(claim));
+        let new = Vec::from_iter(interrupted.iter().filter(is_new).cloned());
+
+        let has_outage = |row: &&mut Row| own.severity == Severity::Critical && row.claims.contains(own);
+        if let Some(row) = rows.iter_mut().find(has_outage).filter(|row| self.may_worsen(row)) {
+            row.claims.extend(new);
+        }
     }
 
     /// The claims for a failure, which the health may no longer show. That of the failed node or resource is the first.

@@ -37,6 +37,19 @@ fn a_further_outage_in_the_same_group_gets_a_new_id_and_each_id_one_end() {
 }
 
 #[test]
+fn what_the_retry_of_a_failed_start_interrupts_stays_in_its_incident() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&group(&[], "a:start:0 b:start:0"), 5);
+    assert_eq!(dc.run(&group(&["b"], "a:start:0"), 30), [Critical]);
+
+    dc.note(operation("b", "start", "n1", Some("license expired")));
+    dc.note(operation("a", "stop", "n1", None));
+    dc.note(operation("a", "start", "n1", None));
+    assert!(!dc.run(&group(&["b"], "a:start:0"), 30).contains(&Info));
+    assert_eq!(ids(&dc).len(), 1);
+}
+
+#[test]
 fn a_fault_gets_a_new_id_only_once_the_incident_has_settled() {
     let starting = pair(["", ""]);
     for (cib, expected_ids) in [(starting, 1), (down(), 2)] {
