@@ -119,7 +119,7 @@ fn a_quorum_device_votes_for_two_nodes() {
     assert!(c.ok("nodo1", "pcs status").contains("The quorum device is not voting for this node"));
     c.lab.boot("nodo3").unwrap();
     c.until("the device votes again", |c| has_votes(c, &both, 3));
-    assert!(!c.ok("nodo1", "pcs status").contains("quorum device"));
+    c.until("the status has noticed", |c| !c.ok("nodo1", "pcs status").contains("quorum device"));
 
     // One node fails, and returns with the qdevice service running.
     c.lab.kill("nodo2").unwrap();
