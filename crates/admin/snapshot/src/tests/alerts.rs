@@ -448,7 +448,8 @@ fn an_address_that_follows_a_role_needs_no_repair_of_the_replica() {
     assert_eq!(snapshot.health.primitives["a"].failover, health::Failover::WithRole);
     assert!(snapshot.findings.iter().all(|it| it.code != Code::NoSurvivor), "{:?}", snapshot.findings);
 
-    let without_primary = of_text(&cib.replace("value='1000'", "value='0'"), &Outside::default());
+    let stopped = cluster(&resources, &[&["a-require=0"], &["a-require=0"]]).replace("<constraints/>", ban);
+    let without_primary = of_text(&stopped, &Outside::default());
     let findings = format!("{:?}", without_primary.findings);
     assert!(
         findings.contains("no online node has the role") && !findings.contains("repair n2"),
