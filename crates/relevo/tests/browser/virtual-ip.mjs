@@ -63,7 +63,7 @@ await look();
 await page.getByRole("alert").getByText(say(`To remove ${name}`, `Para quitar ${name}`)).waitFor();
 await page.fill("[name=remove-node]", name);
 await look();
-await page.locator(".effects").getByText(`Remove ${name} from the cluster`).waitFor();
+await page.locator(".effects").getByText(say(`Remove ${name} from the cluster`, `Quitar ${name} del clúster`)).waitFor();
 await inspect(page, `vip-remove-${language}`);
 await apply(page);
 await third.waitFor({ state: "detached" });
