@@ -13,7 +13,7 @@ use status::Remedy;
 
 use crate::{
     Code, Finding, Node, NodeState, Observation, Severity, Snapshot, State, absences, evidence, hints,
-    warnings,
+    warnings, wording,
 };
 
 /// The most reports of agents in the explanation of a problem.
@@ -89,7 +89,7 @@ impl Diagnosis<'_, '_> {
             let finding = &findings[index];
             let is_symptom = problem.resource.as_ref().is_some_and(|id| finding.dependents.contains(id));
             let list = if is_symptom { &mut symptoms } else { &mut causes };
-            let remedy = finding.remedy.as_ref().map(Remedy::to_string);
+            let remedy = finding.remedy.as_ref().map(|it| wording::step(it).line());
             list.push(Problem { explanation: explanation(finding), remedy, ..problem.clone() });
         }
 
@@ -147,6 +147,12 @@ impl Diagnosis<'_, '_> {
                 (Code::NoQuorum, "")
             }
             Reason::NodeUnclean => (Code::Fencing, node),
+            Reason::Unconfirmed if problem.node.is_none() => return shared(Code::Stopped),
+            // A node without a network knows nothing of the others.
+            Reason::NodeOffline | Reason::CheckFailed { .. } => {
+                let is_cut_off = |it: &&Finding| matches!(it.cause, Some(Observation::CutOff { .. }));
+                return warnings.iter().find(is_cut_off).map(Root::of_warning);
+            }
             Reason::Unconfirmed if snapshot.node(node).is_some_and(|it| !it.state.is_there()) => {
                 (Code::Fencing, node)
             }

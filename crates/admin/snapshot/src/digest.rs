@@ -213,13 +213,13 @@ impl Snapshot {
 
     /// The title of a block whose most urgent finding is that services do not work.
     fn outage(&self, findings: &[&Finding]) -> Option<Text> {
-        let is_outage = |it: &&Problem| {
-            it.level == Level::Down
-                && it.origin == Origin::Fault
-                && (it.reason == Reason::NotRunning || it.is_failed_check())
+        let is_outage = |it: &&Problem| match it.reason {
+            Reason::NotRunning | Reason::CheckFailed { .. } => it.level == Level::Down,
+            Reason::Unconfirmed => it.node.is_none(),
+            _ => false,
         };
         let first = findings.first().filter(|it| matches!(it.code, Code::Down | Code::Stopped))?;
-        first.problems.first().filter(is_outage)?;
+        first.problems.first().filter(is_outage).filter(|it| it.origin == Origin::Fault)?;
 
         let problems = || findings.iter().flat_map(|it| &it.problems);
         let place_of = |id: &str| self.health.primitives.get(id).map(|it| &it.place);

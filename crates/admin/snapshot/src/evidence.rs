@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use health::{Health, Origin, Problem, Reason};
 use status::Remedy;
 
-use crate::{Code, Failure, Finding, Observation, Resource, Snapshot, absences};
+use crate::{Code, Failure, Finding, Observation, Resource, Snapshot, absences, hints};
 
 pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
     let is_service = |id: &&str| snapshot.health.primitives.get(*id).is_some_and(|it| it.is_service);
@@ -45,7 +45,9 @@ pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
     // A cleanup would erase the failure for which a node is being fenced.
     let own = failures.iter().filter(|(other, _)| *other == id).map(|(_, it)| it.node.as_str());
     let nodes: BTreeSet<&str> = own.collect();
-    if needs_repair(finding, id) && nodes.iter().all(|node| is_there(snapshot, node)) {
+    let is_passing = failures.iter().all(|(_, it)| !it.bars_node)
+        && finding.problems.iter().all(|it| hints::is_being_recovered(it, snapshot));
+    if needs_repair(finding, id) && !is_passing && nodes.iter().all(|node| is_there(snapshot, node)) {
         finding.remedy = Some(repair(id, nodes));
     }
 }

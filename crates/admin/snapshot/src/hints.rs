@@ -22,7 +22,12 @@ pub(crate) fn of(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
         (Reason::CheckFailed { .. }, _) => of_check(problem, snapshot),
         (Reason::Flapping { .. }, Some(id)) => Remedy::ShowEvents(id),
         (Reason::FenceDeviceFailed, Some(id)) => Remedy::RecheckFenceDevice(id),
-        (Reason::NotRunning, Some(id)) if is_unmanaged(&id) => Remedy::ManageResource(id),
+        (Reason::NotRunning | Reason::Pinned, Some(id)) if is_unmanaged(&id) => Remedy::ManageResource(id),
+        (Reason::Pinned, _) if snapshot.is_maintenance => {
+            Remedy::SetProperty { name: "maintenance-mode", value: false }
+        }
+        (Reason::Pinned, Some(id)) => Remedy::ExplainResource(id),
+        (_, Some(_)) if is_being_recovered(problem, snapshot) => return None,
         (_, Some(id)) if is_fault && problem.detail.is_some() && !node.is_empty() => {
             Remedy::CleanUpResource(id)
         }
@@ -52,6 +57,14 @@ pub(crate) fn is_in_progress(problem: &Problem, snapshot: &Snapshot) -> bool {
     let resource = problem.resource.as_ref().and_then(|id| snapshot.resource(id));
     problem.origin == Origin::Transition
         && (problem.detail.is_some() || resource.is_some_and(|it| it.state == State::Starting))
+}
+
+/// Whether the cluster is about to start a failed service again. A cleanup would only disturb that.
+pub(crate) fn is_being_recovered(problem: &Problem, snapshot: &Snapshot) -> bool {
+    let service = problem.resource.as_ref().and_then(|id| snapshot.health.primitives.get(id));
+    matches!(problem.reason, Reason::NotRunning)
+        && problem.origin == Origin::Fault
+        && service.is_some_and(|it| it.is_changing)
 }
 
 fn lacks_network(node: &Node) -> bool {

@@ -23,7 +23,7 @@ mod observation;
 mod resources;
 pub mod ring_settings;
 mod risks;
-pub mod rolling;
+mod rolling;
 pub mod secrets;
 mod stopped;
 pub mod units;

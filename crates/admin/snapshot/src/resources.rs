@@ -30,7 +30,7 @@ pub enum State {
     Disabled,
     /// Stopped although it should run.
     Stopped,
-    /// It was active, or promoted, only on nodes that are now unclean.
+    /// It was active, or promoted, only on nodes that are now unclean, or it may run on a node that is out of contact.
     Unknown,
     Failed,
     /// The cluster cannot recover it.
@@ -389,6 +389,12 @@ pub(crate) fn give_health(all: &mut [Resource], health: &Health) {
             one.reason = None;
         }
         give_health(&mut one.members, health);
+
+        let is_out_of_sight = health.primitives.get(&one.id).is_some_and(|it| it.place.may_run_elsewhere)
+            || one.members.iter().any(|it| it.state == State::Unknown);
+        if one.state == State::Stopped && is_out_of_sight {
+            one.state = State::Unknown;
+        }
     }
 }
 

@@ -1,36 +1,14 @@
 //! The finding about a rolling run that has not finished.
 
 use base::text;
-use cib_model::nvset::NvSet;
-use serde::Deserialize;
 use status::Remedy;
+use status::rolling::{Progress, progress};
 use xml::Document;
 
 use crate::{Code, Finding, Observation};
 
-/// The name of the property with the record of the run, and the id of its set. pcs and crmsh check the names in the first set.
-pub const PROPERTY: &str = "relevo-rolling";
-
-/// The part of the record that the status shows.
-#[derive(Default, Deserialize)]
-struct Progress {
-    /// The first one is the current node.
-    pending: Vec<String>,
-    failure: Option<String>,
-}
-
-pub fn set(cib: &Document) -> Option<NvSet<'_>> {
-    NvSet::of(cib.root_element().path(&["configuration", "crm_config"])?.find_id(PROPERTY)?)
-}
-
-/// The stored record, which is JSON.
-pub fn record(cib: &Document) -> Option<&str> {
-    set(cib)?.pair(PROPERTY)?.value()
-}
-
 pub(crate) fn finding(cib: &Document) -> Option<Finding> {
-    // `relevo rolling status` reports a damaged record.
-    let Progress { pending, failure } = serde_json::from_str(record(cib)?).unwrap_or_default();
+    let Progress { pending, failure } = progress(cib)?;
     let node = pending.first().map_or("", String::as_str);
 
     let summary = match (node, &failure) {
@@ -49,12 +27,14 @@ pub(crate) fn finding(cib: &Document) -> Option<Finding> {
     Some(Finding { cause, ..Finding::notice(Code::Rolling, node, summary, Remedy::ShowRolling) })
 }
 
-/// The run has drained its node, which may be half updated. Only the run may return it to service.
+/// Names the run in each finding that follows from the standby of its node, which only the run may end.
 pub(crate) fn keep_node_drained(findings: &mut [Finding]) {
-    let Some(run) = findings.iter().find(|it| it.code == Code::Rolling) else { return };
-    let undo = Some(Remedy::EndStandby(run.subject.clone()));
+    let Some(run) = findings.iter().find(|it| it.code == Code::Rolling).cloned() else { return };
+    let undo = Some(Remedy::EndStandby(run.subject));
+    let state = Observation::Finding { summary: run.summary, cause: run.cause.map(Box::new) };
 
     for finding in findings.iter_mut().filter(|it| it.remedy == undo) {
         finding.remedy = Some(Remedy::ShowRolling);
+        finding.evidence.push(state.clone());
     }
 }

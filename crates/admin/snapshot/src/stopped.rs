@@ -102,6 +102,7 @@ pub(crate) fn name_check(finding: &mut Finding, snapshot: &Snapshot) {
     if may_run_elsewhere && !snapshot.lacks_quorum() && finding.code == Code::Stopped {
         let node = check.node.as_deref().unwrap_or_default();
         finding.cause = Some(Observation::CutOff { node: node.into() });
+        finding.evidence.push(Observation::Check(Box::new(check.clone())));
         finding.remedy = Some(hints::of_check(check, snapshot));
     } else if let Some(ReasonKind::Check(_)) = finding.reason() {
         finding.cause = Some(Observation::Check(Box::new(check.clone())));

@@ -24,6 +24,7 @@ pub mod nodes;
 pub mod protection;
 mod remedy;
 pub mod resources;
+pub mod rolling;
 mod rule_state;
 pub mod sections;
 pub mod ticket;

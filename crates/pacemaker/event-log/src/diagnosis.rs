@@ -134,6 +134,11 @@ impl Block {
         block
     }
 
+    /// One problem without its root cause, which may be that of other problems.
+    pub(crate) fn of_own_words(problem: &Problem) -> Block {
+        Block::of_problem(&Problem { explanation: None, ..problem.clone() })
+    }
+
     /// Takes all of its problems, after its steps are known.
     pub fn add_problems(&mut self, problems: &[&Problem]) {
         // This keeps a row small enough to be sent at each change.
@@ -151,7 +156,7 @@ impl Block {
         let faults = problems.iter().filter(|it| it.origin == Origin::Fault || it.is_missing_node());
         for problem in faults.take(MARKED_MAX) {
             let kind = &serde_json::json!(problem.reason)["kind"];
-            self.marks.insert(mark(&(kind, &problem.resource, &problem.node)));
+            self.marks.insert(mark(&(kind, &problem.resource, &problem.node, &problem.checks)));
             if problem.level > Level::Degraded {
                 self.outage_marks.insert(mark(&(Level::Down, &problem.resource)));
             }

@@ -129,6 +129,9 @@ pub struct Problem {
     pub node: Option<String>,
     /// What an agent or a check has reported.
     pub detail: Option<String>,
+    /// The ids of the checks that fail on the node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checks: Vec<String>,
     /// The failed check reports the failure of the `--on-gain` command.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_on_gain: bool,
@@ -150,6 +153,7 @@ impl Problem {
             resource: None,
             node: None,
             detail: None,
+            checks: Vec::new(),
             is_on_gain: false,
             explanation: None,
             remedy: None,

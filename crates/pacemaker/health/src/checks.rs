@@ -95,9 +95,10 @@ impl Checks {
                     !holds(vip.leader.id())
                         && vip.checks.iter().any(|check| check.resource.id() == id && check.tests_role())
                 };
-                let failed =
-                    results.iter().filter(|it| it.level == Some(vip::Level::Failed) && !is_normal(it.check));
-                let Some(first) = failed.min_by_key(|it| it.failing_since_ms.unwrap_or(u64::MAX)) else {
+                let mut failed =
+                    Vec::from_iter(results.iter().filter(|it| has_failed(it) && !is_normal(it.check)));
+                failed.sort_by_key(|it| it.failing_since_ms.unwrap_or(u64::MAX));
+                let Some(first) = failed.first() else {
                     let mut warnings = results.iter().filter(|it| it.warning.is_some());
                     // Until `--on-gain` has succeeded, a provider may still route the clients to the former holder.
                     if let Some(gain) =
@@ -128,7 +129,8 @@ impl Checks {
                     let problem = Problem::new(level, Reason::CheckFailed { since_ms }).on(&node.name);
                     checks.failed.push(Problem {
                         resource: Some(address.id().into()),
-                        detail: describe_failure(&vip, first),
+                        detail: describe_failures(&vip, &failed),
+                        checks: failed.iter().map(|it| it.check.into()).collect(),
                         is_on_gain: has_failed_gain(first),
                         ..problem
                     });
@@ -144,6 +146,10 @@ impl Checks {
         self.failed
             .retain(|it| !(is_warning(it) && it.resource.as_ref().is_some_and(|id| contested.contains(id))));
     }
+}
+
+fn has_failed(result: &vip::CheckResult<'_>) -> bool {
+    result.level == Some(vip::Level::Failed)
 }
 
 fn has_failed_gain(result: &vip::CheckResult<'_>) -> bool {
@@ -180,29 +186,41 @@ fn is_in_use(node: &NodeState) -> bool {
     !node.standby && !node.maintenance && !node.shutting_down
 }
 
-/// A check that fails on all nodes may be at fault itself, so it does not show that the clients are unserved. That of a
-/// pair's last node is believed, and a required one stops the address.
+/// A check that fails on all nodes may be at fault itself, so it does not show that the clients are unserved. A further check
+/// that fails on the holder is believed. So is that of a pair's last node, and a required one stops the address.
 fn fails_everywhere(state: &ClusterState, vip: &vip::VirtualIp<'_>) -> bool {
     let members = || state.nodes().filter(|(node, _)| node.is_cluster_node());
-    let mut failing = 0;
-    for (node, _) in members().filter(|(_, own)| own.is_online_and_clean() && is_in_use(own)) {
+    let mut of_nodes = Vec::new();
+    let mut of_holder = BTreeSet::new();
+    for (node, own) in members().filter(|(_, own)| own.is_online_and_clean() && is_in_use(own)) {
         let results = vip.checks.iter().zip(vip.results(&node.name));
-        let failed: Vec<_> = results.filter(|(_, it)| it.level == Some(vip::Level::Failed)).collect();
+        let failed: Vec<_> = results.filter(|(_, it)| has_failed(it)).collect();
         if failed.is_empty() || failed.iter().any(|(check, _)| check.is_required) {
             return false;
         }
-        failing += 1;
+
+        let ids = BTreeSet::from_iter(failed.iter().map(|(_, it)| it.check));
+        if own.active.iter().any(|active| state.resource(*active).id == vip.leader.id()) {
+            of_holder.extend(&ids);
+        }
+        of_nodes.push(ids);
     }
-    failing >= members().count().min(2)
+    of_nodes.len() >= members().count().min(2) && of_nodes.iter().all(|ids| ids.is_superset(&of_holder))
 }
 
-/// An error such as "Connection refused" does not tell several checks apart, so it gets the id of its check.
-fn describe_failure(vip: &vip::VirtualIp<'_>, result: &vip::CheckResult<'_>) -> Option<String> {
-    let service_checks = vip
+/// An error such as "Connection refused" does not tell several checks of the service apart, so it gets the id of its check.
+fn describe_failures(vip: &vip::VirtualIp<'_>, failed: &[&vip::CheckResult<'_>]) -> Option<String> {
+    let of_service = vip
         .checks
         .iter()
         .filter(|it| it.resource.parameter("check").or(it.resource.parameter("command")).is_some());
-    let failure = result.problem()?;
-    let is_ambiguous = result.reason.is_some() && service_checks.count() > 1;
-    Some(if is_ambiguous { format!("{}: {failure}", result.check) } else { failure })
+    let of_service = Vec::from_iter(of_service.map(|it| it.resource.id()));
+
+    let describe = |result: &&vip::CheckResult<'_>| {
+        let failure = result.problem()?;
+        let is_ambiguous =
+            result.reason.is_some() && of_service.len() > 1 && of_service.contains(&result.check);
+        Some(if is_ambiguous { format!("{}: {failure}", result.check) } else { failure })
+    };
+    failed.iter().filter_map(describe).reduce(|list, next| format!("{list}; {next}"))
 }

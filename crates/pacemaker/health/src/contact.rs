@@ -32,9 +32,19 @@ fn doubt_addresses(state: &ClusterState, health: &mut Health) {
         return;
     }
 
-    for id in health.problems.iter().filter(|it| it.is_failed_check()).flat_map(|it| &it.resource) {
-        if let Some(address) = health.primitives.get_mut(id) {
-            address.place.may_run_elsewhere = address.place.nodes.is_empty();
+    let checked = health.problems.iter().filter(|it| it.is_failed_check()).flat_map(|it| &it.resource);
+    for id in Vec::from_iter(checked.cloned()) {
+        let Some(address) = health.primitives.get_mut(&id).filter(|it| it.place.nodes.is_empty()) else {
+            continue;
+        };
+        address.place.may_run_elsewhere = true;
+
+        let is_stopped =
+            |it: &&mut Problem| it.reason == Reason::NotRunning && it.resource.as_ref() == Some(&id);
+        if let Some(problem) = health.problems.iter_mut().find(is_stopped) {
+            *problem =
+                Problem { resource: Some(id.clone()), ..Problem::new(Level::Unknown, Reason::Unconfirmed) };
+            health.services.insert(id, Level::Unknown);
         }
     }
 }

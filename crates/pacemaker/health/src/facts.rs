@@ -16,7 +16,7 @@ const FLAPPING_FAILURES: usize = 3;
 const STABLE_MS: i64 = 300_000;
 /// After this many failed promotions in a row, a further attempt no longer counts as progress.
 const FUTILE_PROMOTIONS: usize = 2;
-/// Failures within this time count once: several instances or monitors have noticed one fault.
+/// Failures within this time, and without a recovery between them, count once: several instances or monitors have noticed one fault.
 const SIMULTANEOUS_MS: i64 = 1_000;
 /// How long the cluster may take to begin the monitor after a start, and to report its result.
 const MONITOR_DELAY_MS: u64 = 3_000;
@@ -160,7 +160,7 @@ impl Facts {
                 if operation == "monitor" =>
             {
                 let Series { crashes, last_failure, unrecovered, .. } =
-                    self.count_failure(primitive_id(resource), entry.at_ms);
+                    self.count_failure(primitive_id(resource), node, entry.at_ms);
                 unrecovered.insert(node.clone());
                 *last_failure = Some((node.clone(), reason.clone()));
                 if let Some(interval_ms) = entry.event.since_last_monitor_ms() {
@@ -253,10 +253,12 @@ impl Facts {
         self.failed_stops.get(node)
     }
 
-    fn count_failure(&mut self, resource: &str, at_ms: i64) -> &mut Series {
+    fn count_failure(&mut self, resource: &str, node: &str, at_ms: i64) -> &mut Series {
         let first = Series { count: 1, last_ms: at_ms, ..Series::default() };
         let series = self.failures.entry(resource.into()).or_insert(first);
-        if at_ms.saturating_sub(series.last_ms) >= SIMULTANEOUS_MS {
+        let was_restarted = series.last_failure.as_ref().is_some_and(|(last, _)| last == node)
+            && !series.unrecovered.contains(node);
+        if was_restarted || at_ms.saturating_sub(series.last_ms) >= SIMULTANEOUS_MS {
             series.count = series.count.saturating_add(1);
             series.last_ms = at_ms;
         }
@@ -403,7 +405,7 @@ impl Facts {
             self.check_failures.get(address)?.iter().filter(|(_, it)| it.count >= FLAPPING_FAILURES);
         let (node, series) = flapping.max_by_key(|(_, it)| it.last_ms)?;
 
-        let mut detail = format!("its check last failed on {node}");
+        let mut detail = format!("its check has repeatedly failed on {node}");
         detail.extend(series.reason.as_ref().map(|reason| format!(": {reason}")));
         Some(Repeats { count: series.count, detail: Some(detail) })
     }

@@ -161,6 +161,14 @@ impl Service<'_> {
         self.instances.iter().any(|it| self.state.resource_state(*it).managed)
     }
 
+    /// Why the cluster does not move it.
+    fn lack_of_control(&self) -> Option<&'static str> {
+        if self.is_unmonitored() {
+            return Some("it is in maintenance");
+        }
+        (!self.is_managed()).then_some("it is not managed")
+    }
+
     /// Whether a key hides the problem. The health keeps a record of those keys that may end with it.
     fn accept(&self, problem: &Problem, facts: &Facts, health: &mut Health) -> bool {
         let silenced = &health.silenced;
@@ -358,7 +366,8 @@ impl<'a, 't> Assessment<'a, 't> {
             && !self.is_planned(service, Role::Started)
             && let Some(node) = self.checks.refuges.get(service.id)
         {
-            found.push(service.problem(Level::Degraded, Origin::Fault, Reason::Pinned).on(node));
+            let pinned = service.problem(Level::Degraded, Origin::Fault, Reason::Pinned).on(node);
+            found.push(Problem { detail: service.lack_of_control().map(String::from), ..pinned });
         }
         if found.is_empty() && !service.working().is_empty() {
             found.extend(self.lack_of_redundancy(service));
@@ -624,7 +633,7 @@ impl<'a, 't> Assessment<'a, 't> {
         let holder = service.holder()?;
         let expected = service.problem(Level::Degraded, Origin::Expected, Reason::NoFailover);
         if !service.is_managed() {
-            return Some(Problem { detail: Some("it is not managed".into()), ..expected });
+            return Some(Problem { detail: service.lack_of_control().map(String::from), ..expected });
         }
         if !self.trials.is_small() {
             let usable = self.state.nodes().filter(|(_, own)| own.is_online_and_clean() && !own.standby);
@@ -640,9 +649,11 @@ impl<'a, 't> Assessment<'a, 't> {
         let stays =
             self.state.node(holder).is_cluster_node() && !self.is_planned(service, service.serving_role());
         let others = hosts.filter(|_| stays).map(|(node, _)| &*node.name);
-        let lost = std::iter::once(own)
-            .chain(others)
-            .find(|node| !self.survives(service, node, Repair::Nothing) && !self.is_tied(service, node))?;
+        let strands = |node: &&str| {
+            let survives = |repair| self.survives(service, node, repair);
+            !survives(Repair::Nothing) && !survives(Repair::Roles) && !self.is_tied(service, node)
+        };
+        let lost = std::iter::once(own).chain(others).find(strands)?;
 
         // The present transition stops or demotes it anyway.
         if self.count(service, None, Repair::Nothing, service.serving_role()) == Some(0)

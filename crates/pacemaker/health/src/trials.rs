@@ -32,7 +32,7 @@ pub(crate) enum Repair {
     Standby,
     /// Only the results of the checks for a role, which another node passes once it has taken that role over.
     Roles,
-    /// Failures, left-over constraints, and bad results of checks.
+    /// Those, and failures, left-over constraints, and bad results of checks.
     Faults,
     /// Those, and the absence or standby of any node.
     Absences,
@@ -153,7 +153,7 @@ impl<'a> Trials<'a> {
         if repair >= Repair::Limits {
             obstacles.extend(limits(self.state, repair));
         }
-        let role_checks = if repair == Repair::Roles { role_checks(original) } else { Vec::new() };
+        let role_checks = if repair >= Repair::Roles { role_checks(original) } else { Vec::new() };
         if matches!(repair, Repair::Calendar | Repair::Roles)
             && obstacles.is_empty()
             && role_checks.is_empty()

@@ -22,6 +22,8 @@ const FAILURES_MAX: usize = 5;
 /// The most further incidents, and the most blocks of the status, that a message names.
 const NAMED_MAX: usize = 3;
 const BLOCKS_MAX: usize = 8;
+/// For how long after the end of an incident its locations pass for the present ones.
+const PRESENT_MS: i64 = 10_000;
 
 #[derive(Debug, Clone)]
 pub struct Sender {
@@ -98,8 +100,9 @@ fn outcome(incident: &Incident, now_ms: i64) -> String {
 }
 
 fn whereabouts(incident: &Incident, now_ms: i64) -> String {
-    line("Location: ", &incident.brief(now_ms).place.english)
-        + &line("Detected: ", &zoned_time(incident.began_ms))
+    let is_late = !incident.is_open() && now_ms.saturating_sub(incident.updated_ms) > PRESENT_MS;
+    let label = if is_late { "Location when it ended: " } else { "Location: " };
+    line(label, &incident.brief(now_ms).place.english) + &line("Detected: ", &zoned_time(incident.began_ms))
 }
 
 impl Message {

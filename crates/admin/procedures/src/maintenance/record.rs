@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use admin::{Env, Error, reports};
 use cib_model::nvset::{self, NvSet};
 use serde::{Deserialize, Serialize};
-use snapshot::rolling::{PROPERTY, set};
+use status::rolling::{PROPERTY, set};
 use xml::Document;
 
 use super::Restart;
@@ -95,7 +95,7 @@ impl Record {
     /// # Errors
     /// If it is damaged.
     pub fn read(cib: &Document) -> Result<Option<Record>, Error> {
-        let Some(text) = snapshot::rolling::record(cib) else { return Ok(None) };
+        let Some(text) = status::rolling::record(cib) else { return Ok(None) };
         serde_json::from_str(text)
             .map_err(|error| Error::failed(RecordReport::Unreadable { reason: error.to_string() }))
     }

@@ -207,7 +207,14 @@ fn displaced(schedule: &Schedule, id: Option<&str>) -> String {
     let cluster = &schedule.state;
     let top = id.and_then(|id| cluster.find(id)).map(|rsc| &cluster.resource(cluster.config.top(rsc)).id);
     let meant = super::displaced(schedule).filter(|one| top.is_none_or(|top| **top == *one.resource));
-    meant.map(|one| format!("{one}. Next: {}\n", one.remedy)).collect()
+
+    // The parts of a virtual IP follow its address, so their colocation explains nothing.
+    let helpers = vip::helpers(&cluster.config.cib);
+    let is_circular = |reason: &ReasonKind| matches!(reason, ReasonKind::Dependent { resource, .. } if helpers.contains(resource));
+    meant
+        .filter(|one| !is_circular(&one.reason))
+        .map(|one| format!("{one}. Next: {}\n", one.remedy))
+        .collect()
 }
 
 /// `diagnoses` is empty, or has one for each answer.

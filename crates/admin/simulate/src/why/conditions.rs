@@ -32,7 +32,8 @@ pub(super) fn of_node(schedule: &Schedule, node: NodeIdx) -> Option<Reason> {
     } else if observed.standby_on_fail {
         ("fail-standby", NodeCondition::StandbyOnFail, None)
     } else if observed.standby {
-        ("standby", NodeCondition::Standby, end_mode(state, node, "standby", Remedy::EndStandby))
+        let end_standby = |node| status::rolling::end_standby(&state.config.cib, node);
+        ("standby", NodeCondition::Standby, end_mode(state, node, "standby", end_standby))
     } else {
         (
             "maintenance",
@@ -48,7 +49,7 @@ fn end_mode(
     state: &ClusterState,
     node: NodeIdx,
     name: &'static str,
-    end_permanent: fn(String) -> Remedy,
+    end_permanent: impl FnOnce(String) -> Remedy,
 ) -> Option<Remedy> {
     // A remote or guest node is also in maintenance mode while its connection is unmanaged.
     if !state.node_state(node).attribute(name).is_some_and(base::is_true) {

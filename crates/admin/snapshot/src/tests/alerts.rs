@@ -10,14 +10,14 @@ use super::blocks::{PROMOTABLE, blocks, cluster, primitives};
 use super::*;
 
 /// The DC n1, with its table of incidents.
-struct Dc {
-    incidents: Incidents,
+pub(super) struct Dc {
+    pub incidents: Incidents,
     now: Now,
 }
 
 impl Dc {
     /// Each node has one vote.
-    fn new(nodes: u32, quorum: u32) -> Dc {
+    pub fn new(nodes: u32, quorum: u32) -> Dc {
         let now = Now { monotonic_ms: 0, wall_ms: 1_000_000 };
         let mut incidents = Incidents::new(now, "n1".into(), String::new(), Stored::default());
         let partition = Partition { members: ["n1".into()].into(), dc: Some("n1".into()) };
@@ -32,18 +32,18 @@ impl Dc {
         dc
     }
 
-    fn note(&mut self, event: Value) {
+    pub fn note(&mut self, event: Value) {
         self.incidents.handle_event(self.now, Entry::new(0, serde_json::from_value(event).unwrap()));
     }
 
-    fn fail(&mut self, operation: &str, resource: &str, node: &str, reason: &str) {
+    pub fn fail(&mut self, operation: &str, resource: &str, node: &str, reason: &str) {
         self.note(json!({
             "event": "operation", "resource": resource, "operation": operation, "node": node, "took_ms": 1, "failure": reason,
         }));
     }
 
     /// Lets the cluster stay in this state for ten seconds, and returns its status.
-    fn run(&mut self, cib: &str) -> Snapshot {
+    pub fn run(&mut self, cib: &str) -> Snapshot {
         let votes = self.incidents.facts().votes.clone().unwrap();
         let present = u32::try_from(cib.matches("crmd='online'").count()).unwrap();
         let expected = u32::try_from(votes.nodes.len()).unwrap();
@@ -69,7 +69,7 @@ impl Dc {
         snapshot
     }
 
-    fn incident(&self) -> &Incident {
+    pub fn incident(&self) -> &Incident {
         &self.incidents.table().rows.last().unwrap().incident
     }
 
@@ -80,12 +80,12 @@ impl Dc {
     }
 }
 
-fn with_property(cib: &str, name: &str, value: &str) -> String {
+pub(super) fn with_property(cib: &str, name: &str, value: &str) -> String {
     let pair = format!("<nvpair id='{name}' name='{name}' value='{value}'/></cluster_property_set>");
     cib.replace("</cluster_property_set>", &pair)
 }
 
-fn lost(node: &str) -> Value {
+pub(super) fn lost(node: &str) -> Value {
     json!({"event": "lost", "node": node})
 }
 
@@ -229,7 +229,7 @@ fn checked_address() -> String {
 }
 
 /// The decision that follows when the check fails on the holder.
-fn failed_check(node: &str, since_ms: i64) -> Value {
+pub(super) fn failed_check(node: &str, since_ms: i64) -> Value {
     json!({
         "event": "decided", "occasion": {"kind": "attribute", "node": node, "name": "a-check"}, "actions": [],
         "problems": [{
@@ -259,7 +259,7 @@ fn only_repeats_of_one_fault_keep_failing_and_the_last_one_is_the_cause() {
     let crashes = flapping([crash.clone(), crash.clone(), crash.clone()]);
     assert_eq!(crashes.unwrap(), "its monitor last failed on n1: not running");
     let checks = flapping([1, 2, 3].map(|since_ms| failed_check("n2", since_ms)));
-    assert_eq!(checks.unwrap(), "its check last failed on n2: HTTP 502");
+    assert_eq!(checks.unwrap(), "its check has repeatedly failed on n2: HTTP 502");
 
     assert_eq!(flapping([failed_check("n1", 1), failed_check("n1", 2), crash]), None);
     assert_eq!(flapping([failed_check("n1", 1), failed_check("n1", 2), failed_check("n2", 3)]), None);

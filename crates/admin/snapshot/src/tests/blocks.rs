@@ -350,7 +350,7 @@ fn an_outage_names_the_node_in_standby_that_could_end_it() {
 
     let problem = &snapshot.health.problems[0];
     assert!(problem.explanation.as_ref().unwrap().contains(offer), "{problem:?}");
-    assert_eq!(problem.remedy.as_ref(), block.last());
+    assert_eq!(problem.remedy.as_ref(), Some(&snapshot.digest()[0].block().steps[0].line()));
 
     let barred = blocks(&with_spare(&["standby=on", "a:full"]));
     assert!(!barred.concat().concat().contains("could run"), "{barred:?}");

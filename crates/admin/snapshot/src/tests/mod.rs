@@ -1,5 +1,6 @@
 mod alerts;
 mod blocks;
+mod second_faults;
 
 use status::Remedy;
 

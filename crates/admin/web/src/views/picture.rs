@@ -55,9 +55,15 @@ fn caption(snapshot: &Snapshot, services: &[&Resource], viewer: &Viewer) -> Html
     let l = viewer.language;
     let all = services.len();
     let started = services.iter().filter(|it| it.state == State::Running).count();
+    let count = match services.iter().filter(|it| it.state == State::Unknown).count() {
+        0 => say!(l, "{started} of {all} started", "{started} de {all} iniciados"),
+        unknown => {
+            say!(l, "{unknown} of {all} in an unknown state", "{unknown} de {all} en estado desconocido")
+        }
+    };
     html! {
         div.caption {
-            (link(&View::Resources(Filter::default()), &say!(l, "{started} of {all} started", "{started} de {all} iniciados")))
+            (link(&View::Resources(Filter::default()), &count))
             @if let Some(snapshot::Votes { present, expected, .. }) = snapshot.votes {
                 (link(&View::Nodes, &say!(l, "{present} of {expected} votes", "{present} de {expected} votos")))
             }

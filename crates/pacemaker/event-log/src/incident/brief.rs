@@ -109,11 +109,12 @@ impl Incident {
 
     /// Whether its impact is the title of its first block, with which its causes begin.
     fn is_titled_by_fault(&self, now_ms: i64) -> bool {
-        self.measured_impact(now_ms).is_none() && self.blocks().first().is_some_and(Block::has_fault_as_title)
+        self.measured_impact(now_ms).is_none()
+            && self.own_blocks().first().is_some_and(Block::has_fault_as_title)
     }
 
     /// The headline as the subject of a message. If that is too long, it has the most complete form of the cause that fits.
-    /// `outage` names all that is down in the cluster, and replaces this incident's own impact.
+    /// `outage` names all that is down in the cluster, or that was, and replaces this incident's own impact.
     #[must_use]
     pub fn subject(&self, label: &str, outage: Option<&str>, now_ms: i64) -> String {
         let (impact, headline) = match outage {
@@ -157,7 +158,7 @@ impl Incident {
             return Some(ShortCause { node: None, words: format!("no quorum without {}", nodes.join(", ")) });
         }
 
-        let blocks = self.blocks();
+        let blocks = self.own_blocks();
         let mut causes = blocks.iter().filter(|it| !it.is_changing).flat_map(|it| &it.causes);
         let quoted =
             causes.find_map(|it| Some(ShortCause { node: it.node.clone(), words: it.words.clone()? }));

@@ -51,21 +51,42 @@ pub fn present_outage(incidents: &[&Incident]) -> Option<Text> {
 
 impl Incident {
     pub(super) fn impact(&self, now_ms: i64) -> Text {
-        if self.is_open() || !self.is_silenced {
-            return self.observed_impact(now_ms);
+        let Some(ending) = self.ending_without_repair() else { return self.observed_impact(now_ms) };
+        if !self.has_impact() {
+            return ending;
         }
 
-        let silenced = text!("silenced, not repaired", "silenciado, sin reparar");
-        if !self.has_impact() {
-            return silenced;
-        }
         let observed = self.observed_impact(now_ms);
-        text!("{silenced}; {observed}", "{silenced:#}; {observed:#}")
+        text!("{ending}; {observed}", "{ending:#}; {observed:#}")
+    }
+
+    fn ending_without_repair(&self) -> Option<Text> {
+        if self.is_open() {
+            return None;
+        }
+        if self.is_silenced {
+            return Some(text!("silenced, not repaired", "silenciado, sin reparar"));
+        }
+
+        let last: BTreeMap<&str, &Outage> =
+            self.outages.iter().map(|it| (it.resource.as_str(), it)).collect();
+        let is_stopped = |it: &&Outage| it.to_node.is_none() && !it.is_unobserved;
+        let stopped = Vec::from_iter(last.into_values().filter(is_stopped).map(|it| &it.resource));
+        let names = self.with_verb(&stopped, "was", "were");
+        (!stopped.is_empty()).then(|| {
+            text!("{names} stopped on purpose, not repaired", "parada intencionada de {names:#}, sin reparar")
+        })
+    }
+
+    /// What to tell a target of critical alerts when only a warning remains.
+    pub(crate) fn past_outage(&self, now_ms: i64) -> Text {
+        let ended = || text!("the outage has ended", "la interrupción ha terminado");
+        self.downtime(now_ms).unwrap_or_else(ended)
     }
 
     /// Without a measurement, it is the title of the status. Nothing is inferred.
     fn observed_impact(&self, now_ms: i64) -> Text {
-        let title = || self.blocks().first().map(|it| it.title.clone());
+        let title = || self.own_blocks().first().map(|it| it.title.clone());
         let hidden = || self.problems.first().map(Problem::summary);
         self.measured_impact(now_ms).or_else(title).or_else(hidden).unwrap_or_default()
     }
@@ -184,7 +205,9 @@ impl Incident {
     fn downtime(&self, now_ms: i64) -> Option<Text> {
         let observed = self.outages.iter().filter(|it| !it.is_unobserved);
         let (kept, others): (Vec<&Outage>, _) = observed.partition(|it| it.is_address_kept);
-        let down = self.longest_downtime(&downtimes_ms(others, now_ms));
+        // The service may also have been down while its check was failing everywhere.
+        let known_bound = (!kept.is_empty()).then_some(Bound::AtLeast);
+        let down = self.longest_downtime(&downtimes_ms(others, now_ms), known_bound);
 
         let failing_ms = downtimes_ms(kept, now_ms);
         let Some(longest_ms) = failing_ms.values().max() else { return down };
@@ -200,9 +223,9 @@ impl Incident {
         })
     }
 
-    fn longest_downtime(&self, totals_ms: &BTreeMap<&str, u64>) -> Option<Text> {
+    fn longest_downtime(&self, totals_ms: &BTreeMap<&str, u64>, bound: Option<Bound>) -> Option<Text> {
         let (worst, longest_ms) = totals_ms.iter().max_by_key(|(_, ms)| **ms)?;
-        let bound = match self.bound(worst) {
+        let bound = match bound.unwrap_or_else(|| self.bound(worst)) {
             Bound::Exact if totals_ms.values().any(|ms| longest_ms - ms >= ALIKE_MS) => Bound::AtMost,
             bound => bound,
         };

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use base::Text;
 
-use super::{Failure, Incident, Trigger, Wait};
+use super::{Failure, Incident, Severity, Trigger, Wait};
 use crate::diagnosis::{Block, Step};
 use crate::health::Problem;
 
@@ -16,6 +16,16 @@ impl Incident {
             Some(blocks) => Cow::Borrowed(blocks),
             None => self.problems.iter().map(Block::of_problem).collect(),
         }
+    }
+
+    /// The blocks as far as they are this incident's. A warning does not speak of the outage with which it shares a block, because
+    /// that has a critical alert of its own.
+    pub(super) fn own_blocks(&self) -> Cow<'_, [Block]> {
+        let blocks = self.blocks();
+        if self.severity() < Severity::Critical && blocks.iter().any(|it| it.is_outage) {
+            return self.problems.iter().map(Block::of_own_words).collect();
+        }
+        blocks
     }
 
     /// The fault from which the cluster is recovering, if the status no longer shows a cause.
@@ -37,7 +47,7 @@ impl Incident {
     pub fn present_causes(&self) -> Vec<Text> {
         let mut all = Vec::from_iter(self.recent_fault());
         let mut named = Vec::new();
-        let blocks = self.blocks();
+        let blocks = self.own_blocks();
         for block in blocks.iter() {
             if block.has_fault_as_title() {
                 all.push(block.summary().into());

@@ -48,8 +48,13 @@ impl Due {
     #[must_use]
     pub fn subject(&self, cluster: &str, now_ms: i64) -> String {
         let word = if self.severity > Severity::Info { self.severity.name() } else { "resolved" };
-        let outage = self.status.outage.as_deref().filter(|_| self.severity == Severity::Critical);
-        self.row.incident.subject(&format!("{} {cluster}", word.to_uppercase()), outage, now_ms)
+        let incident = &self.row.incident;
+        let outage = match self.severity {
+            Severity::Critical => self.status.outage.clone(),
+            Severity::Info if incident.is_open() => Some(incident.past_outage(now_ms).english),
+            _ => None,
+        };
+        incident.subject(&format!("{} {cluster}", word.to_uppercase()), outage.as_deref(), now_ms)
     }
 
     /// The record of its successful delivery.
@@ -167,9 +172,13 @@ impl Outbox {
             let known = before.remove(&incident.id).filter(|(old, _)| *old == news);
             let since_ms = known.map_or(now_ms, |(_, since_ms)| since_ms);
             self.waiting.insert(incident.id.clone(), (news, since_ms));
-            self.is_rate_limited |= self.exceeds_rate(target, severity, now_ms);
 
-            if pause_ms(incident, delivery, turn).is_some_and(|pause_ms| now_ms >= since_ms + pause_ms) {
+            // Each alert has one end, so the limit bounds those too. Holding one back would leave a false alert open.
+            let ends_alert = severity == Severity::Info && delivery.sent.is_some();
+            if !ends_alert && self.exceeds_rate(target, severity, now_ms) {
+                self.is_rate_limited = true;
+            } else if pause_ms(incident, delivery, turn).is_some_and(|pause_ms| now_ms >= since_ms + pause_ms)
+            {
                 ready.push((severity, delivery.sent.is_none(), *row));
             }
         }
@@ -177,7 +186,7 @@ impl Outbox {
         ready.sort_by_key(|(severity, is_new, _)| (Reverse(*severity), *is_new));
         let (&(severity, is_new, row), rest) = ready.split_first()?;
 
-        if now_ms < self.not_before_ms || self.exceeds_rate(target, severity, now_ms) {
+        if now_ms < self.not_before_ms {
             return None;
         }
 

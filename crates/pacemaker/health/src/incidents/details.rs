@@ -4,12 +4,14 @@ use std::collections::VecDeque;
 
 use base::FenceAction;
 use event_log::decision::{Decision, Occasion, Verb};
+use event_log::diagnosis::Block;
 use event_log::history::primitive_id;
-use event_log::incident::table::{Row, Subject};
-use event_log::incident::{Failure, FenceCause, Fencing, Incident, Trigger, Wait};
+use event_log::incident::table::{Claim, Row, Subject};
+use event_log::incident::{Failure, FenceCause, Fencing, Incident, Severity, Trigger, Wait};
 use event_log::{DC_CLIENT, Entry, Event};
 
-use crate::{Health, Level, Reason};
+use super::grace;
+use crate::{Diagnosed, Health, Level, Problem, Reason};
 
 /// For how long an event may explain an incident that opens later, and the most that are kept for that.
 const AGE_MAX_MS: i64 = 15_000;
@@ -350,14 +352,23 @@ pub(super) fn share_failed_fencing(rows: &mut [Row]) {
     }
 }
 
+/// The blocks that show the problems of an incident. An outage that planned work excuses must not be sent under an older warning.
+fn blocks(incident: &Incident, all: &[Diagnosed], health: &Health) -> Vec<Block> {
+    let is_own = |shown: &Problem| incident.problems.iter().any(|it| it.is_like(shown));
+    let is_planned_outage = |it: &Problem| {
+        it.level == Level::Down && grace::is_excused(health, &Claim::of(it).subject) && !is_own(it)
+    };
+    let is_warning = incident.severity() < Severity::Critical;
+
+    let own = all.iter().filter(|it| it.problems.iter().any(is_own));
+    let unplanned = own.filter(|it| !is_warning || !it.problems.iter().any(is_planned_outage));
+    unplanned.take(BLOCKS_MAX).map(|it| it.block.clone()).collect()
+}
+
 /// Fills in what follows from an incident's problems and from the present health.
 pub(super) fn summarise(incident: &mut Incident, health: &Health) {
     incident.problems.truncate(LISTED_MAX);
-    incident.diagnosis = health.diagnosis.is_some().then(|| {
-        let mut blocks = health.blocks_of(|shown| incident.problems.iter().any(|it| it.is_like(shown)));
-        blocks.truncate(BLOCKS_MAX);
-        blocks
-    });
+    incident.diagnosis = health.diagnosis.as_ref().map(|all| blocks(incident, all, health));
 
     incident.waits.clear();
     incident.absent_nodes.clear();

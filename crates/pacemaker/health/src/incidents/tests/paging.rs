@@ -91,3 +91,31 @@ fn lesser_messages_do_not_use_up_the_rate_limit_of_a_critical_one() {
     dc.configure_target();
     assert!(dc.run(&down(), 30).contains(&Critical), "a higher limit applies at once");
 }
+
+#[test]
+fn the_rate_limit_never_keeps_an_alert_open() {
+    let mut dc = Dc::new(Options { rate_limit: Some(1), ..Options::default() });
+    assert_eq!(dc.run(&down(), 10), [Critical]);
+    assert_eq!(dc.run(&pair(HEALTHY), 10), [Info]);
+}
+
+#[test]
+fn the_end_of_an_outage_says_if_the_service_was_only_disabled() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&down(), 10);
+    assert_eq!(dc.run(&cib(&primitive("a", DISABLED), "", ["", ""]), 10), [Info]);
+    assert!(dc.last_news().starts_with("a was stopped on purpose, not repaired"), "{}", dc.last_news());
+}
+
+#[test]
+fn the_all_clear_of_a_pager_is_about_the_outage_and_not_the_warning_that_remains() {
+    let mut dc = pager();
+    for _ in 0..6 {
+        crash(&mut dc);
+        run_recovered(&mut dc, 20);
+    }
+    assert_eq!(run_recovered(&mut dc, 30), [Info]);
+
+    let subject = dc.sent[1].subject("shop", dc.now.wall_ms);
+    assert!(subject.starts_with("RESOLVED shop: a was down for"), "{subject}");
+}

@@ -69,10 +69,11 @@ fn the_table_tells_while_the_rate_limit_holds_a_message_back() {
     assert_eq!(fail_checks(&mut dc, &["n2"], 20), [Warning]);
     assert!(!is_limited(&dc));
 
-    assert_eq!(fail_checks(&mut dc, &[], 20), []);
+    assert_eq!(fail_checks(&mut dc, &[], 20), [Info]);
+    assert_eq!(fail_checks(&mut dc, &["n2"], 20), []);
     assert!(is_limited(&dc));
 
-    assert_eq!(dc.wait(3_600), [Info]);
+    assert_eq!(dc.wait(7_200), [Warning]);
     assert!(!is_limited(&dc));
 }
 

@@ -1,0 +1,199 @@
+//! Tests that a second fault, or planned work beside a fault, leaves every display true.
+
+use event_log::incident::Severity as Urgency;
+use health::{Failover, Level};
+use serde_json::json;
+
+use super::alerts::{Dc, failed_check, lost, with_property};
+use super::blocks::{blocks, cluster, primitives};
+use super::*;
+
+/// A check of the virtual IP `a`.
+#[derive(Clone, Copy)]
+struct TestedBy {
+    id: &'static str,
+    parameters: &'static str,
+    meta: &'static str,
+    is_required: bool,
+}
+
+const LINK: TestedBy = TestedBy { id: "a-link", parameters: "", meta: "", is_required: true };
+const HTTP: TestedBy = TestedBy {
+    id: "a-http",
+    parameters: "<nvpair id='h' name='check' value='http://localhost/'/>",
+    meta: "",
+    is_required: false,
+};
+const DISK: TestedBy =
+    TestedBy { id: "a-disk", parameters: "<nvpair id='d' name='check' value='/bin/disk'/>", ..HTTP };
+const ROLE: TestedBy = TestedBy {
+    id: "a-role",
+    meta: "<nvpair id='r' name='relevo-role-check' value='true'/>",
+    is_required: true,
+    ..HTTP
+};
+
+fn address(checks: &[TestedBy], nodes: &[&[&str]]) -> String {
+    let part = |id: &str, agent: &str, parameters: &str, meta: &str| {
+        format!(
+            "<primitive id='{id}' class='ocf' {agent}><instance_attributes id='{id}-i'>{parameters}</instance_attributes>\
+             <meta_attributes id='{id}-m'><nvpair id='{id}-o' name='relevo-vip' value='a'/>{meta}</meta_attributes></primitive>"
+        )
+    };
+
+    let mut resources = part("a", "provider='heartbeat' type='IPaddr2'", "", "");
+    let mut bans = String::new();
+    for &TestedBy { id, parameters, meta, is_required } in checks {
+        resources += &part(id, "provider='relevo' type='healthcheck'", parameters, meta);
+        let mut banned = "a".to_string();
+        if !is_required {
+            banned = format!("{id}-marker");
+            resources += &part(&banned, "provider='pacemaker' type='Dummy'", "", "");
+        }
+        bans += &format!(
+            "<rsc_location id='relevo-{id}' rsc='{banned}'><rule id='{id}-r' score='-INFINITY' boolean-op='or'>\
+             <expression id='{id}-e' attribute='{id}' operation='eq' value='0'/>\
+             <expression id='{id}-u' attribute='{id}' operation='not_defined'/></rule></rsc_location>"
+        );
+    }
+
+    cluster(&resources, nodes)
+        .replace("pacemaker' type='Stateful", "heartbeat' type='IPaddr2")
+        .replace("<constraints/>", &format!("<constraints>{bans}</constraints>"))
+}
+
+#[test]
+fn a_check_that_fails_behind_a_broken_one_is_shown_and_is_news() {
+    let broken = ["a-disk=0", "a-disk-reason=no such file"];
+    let with_http = |result: &[&str]| {
+        let holder = [&["a"], &broken[..], result].concat();
+        let cib = address(&[DISK, HTTP], &[&holder, &[&broken[..], &["a-http=1000"]].concat()]);
+        of_text(&cib, &Outside::default()).health.blocks_of(|_| true).remove(0)
+    };
+
+    let before = with_http(&["a-http=1000"]);
+    let after = with_http(&["a-http=0", "a-http-reason=Connection refused"]);
+    assert_eq!(before.title.english, "the check of a fails on all nodes");
+    assert_eq!(after.title.english, "a is down");
+    assert!(
+        after.summary().contains("no such file") && after.summary().contains("Connection refused"),
+        "{after:?}"
+    );
+    assert!(!after.marks.is_subset(&before.marks));
+}
+
+#[test]
+fn a_service_that_is_stopped_in_maintenance_sends_nothing_under_an_older_warning() {
+    let healthy = address(&[HTTP], &[&["a", "a-http=1000"], &["a-http=1000"]]);
+    let stopped = address(&[HTTP], &[&["a", "a-http=0", "a-http-reason=refused"], &["a-http=1000"]]);
+    let mut dc = Dc::new(2, 1);
+    for since_ms in 1..=3 {
+        dc.note(failed_check("n2", since_ms));
+        dc.run(&healthy);
+    }
+    assert_eq!(dc.incident().severity(), Urgency::Warning);
+
+    let status = blocks(&dc.run(&with_property(&stopped, "maintenance-mode", "true"))).concat().join(" | ");
+    assert!(status.contains("keeps a from moving there: it is in maintenance"), "{status}");
+    assert!(!status.contains("last failed on n2"), "{status}");
+    assert!(dc.incident().blocks().iter().all(|it| !it.is_urgent), "{:?}", dc.incident().blocks());
+}
+
+#[test]
+fn a_warning_during_an_outage_is_not_titled_as_that_outage() {
+    let on = |nodes: [&[&str]; 2]| address(&[HTTP], &nodes);
+    let mut dc = Dc::new(2, 1);
+    dc.run(&on([&["a", "a-http=1000"], &["a-http=0", "a-http-reason=refused"]]));
+    dc.run(&on([&["a", "a-http=0", "a-http-reason=refused"], &["a-http=0", "a-http-reason=refused"]]));
+
+    let [warning, outage] = &dc.incidents.table().incidents()[..] else { panic!("expected two incidents") };
+    assert_eq!([warning.severity(), outage.severity()], [Urgency::Warning, Urgency::Critical]);
+    assert_eq!(warning.subject("WARNING c", None, 0), "WARNING c: the check of a failed on n2 (refused)");
+}
+
+#[test]
+fn a_node_without_a_network_says_only_that_and_what_it_does_not_know() {
+    let unplugged = ["a-link=0", "a-link-reason=eth0 is down"];
+    let cib = address(&[LINK], &[&unplugged, &["offline"]]);
+    let mut dc = Dc::new(2, 1);
+    dc.note(lost("n2"));
+    let status = dc.run(&cib);
+
+    assert_eq!((status.health.level, dc.incident().severity()), (Level::Down, Urgency::Critical));
+    assert_eq!(status.health.services["a"], Level::Unknown);
+    assert_eq!(status.resource("a").unwrap().state, State::Unknown);
+
+    let text = blocks(&status).concat().join(" | ");
+    assert!(text.starts_with("a may be down") && text.contains("eth0 is down"), "{text}");
+    assert!(!text.contains("cluster start") && !text.contains("n2 is offline"), "{text}");
+}
+
+#[test]
+fn a_partition_without_quorum_does_not_call_its_resources_stopped() {
+    let cib = cluster(&primitives(&["a"]), &[&[], &["offline"], &["offline"]]);
+    let status = Dc::new(3, 2).run(&cib.replace("have-quorum='1'", "have-quorum='0'"));
+    assert_eq!(status.resource("a").unwrap().state, State::Unknown);
+}
+
+#[test]
+fn an_address_that_follows_a_role_has_no_failover_without_its_replica() {
+    let with_replica = |replica: &[&str]| {
+        let cib = address(&[ROLE], &[&["a", "a-role=1000"], replica]);
+        let health = of_text(&cib, &Outside::default()).health;
+        (health.primitives["a"].failover.clone(), health.services["a"])
+    };
+    assert_eq!(with_replica(&["a-role=0"]), (Failover::WithRole, Level::Ok));
+    assert_eq!(with_replica(&["offline"]), (Failover::Nowhere, Level::Degraded));
+}
+
+#[test]
+fn every_display_leaves_the_node_of_a_rolling_run_to_that_run() {
+    let record = r#"{"pending":["n2"],"failure":"exit status 100"}"#;
+    let set = format!(
+        "<cluster_property_set id='relevo-rolling'><nvpair id='r' name='relevo-rolling' value='{record}'/>\
+         </cluster_property_set></crm_config>"
+    );
+    let drained = cluster(&primitives(&["a"]), &[&["a"], &[]]).replace(
+        "<node id='2' uname='n2'/>",
+        "<node id='2' uname='n2'><instance_attributes id='s2'><nvpair id='w' name='standby' value='on'/>\
+         </instance_attributes></node>",
+    );
+    let health = of_text(&drained, &Outside::default()).health;
+    assert_eq!(health.problems[0].remedy.as_deref(), Some("relevo drain n2 --undo"));
+
+    let cib = drained.replace("</crm_config>", &set);
+    let summary = of_text(&cib, &Outside::default()).health.summary();
+    assert!(summary.contains("has stopped at n2: exit status 100"), "{summary}");
+
+    let schedule = schedule(Document::parse(&cib).unwrap(), &Settings::default()).unwrap();
+    let answer = simulate::why::explain(&schedule, "a").unwrap().remove(0);
+    let remedies = Vec::from_iter(answer.nodes.iter().filter_map(|it| it.unusable.as_ref()?.remedy.clone()));
+    assert_eq!(remedies, [Remedy::ShowRolling]);
+}
+
+#[test]
+fn a_restart_names_all_that_is_down_and_needs_no_cleanup() {
+    let group = format!("<group id='g'>{}</group>", primitives(&["app", "ip"]));
+    let cib = cluster(&group, &[&["app:dead"], &[]])
+        .replace("operation='start' interval='0'", "operation='monitor' interval='1000'")
+        .replace("rc-code='1'", "rc-code='7'")
+        .replace("#start_0' value='INFINITY'", "#monitor_1000' value='1'")
+        .replace("operation='stop' interval='0' call-id='2'", "operation='start' interval='0' call-id='0'");
+
+    let status = of_text(&cib, &Outside::default());
+    assert_eq!(blocks(&status), [["app, ip are down", "monitor of app failed on n1: dead", "relevo why ip"]]);
+}
+
+#[test]
+fn each_crash_of_a_fast_loop_counts() {
+    let mut dc = Dc::new(2, 1);
+    for _ in 0..5 {
+        dc.fail("monitor", "a", "n1", "dead");
+        dc.fail("monitor", "a", "n1", "a second monitor has noticed it too");
+        dc.note(
+            json!({"event": "operation", "resource": "a", "operation": "start", "node": "n1", "took_ms": 1}),
+        );
+    }
+    let summary = dc.run(&address(&[HTTP], &[&["a", "a-http=1000"], &["a-http=1000"]])).health.summary();
+    assert!(summary.contains("a keeps failing (5 times so far)"), "{summary}");
+}
