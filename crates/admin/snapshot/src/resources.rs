@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use base::{Score, Task};
 use cib_model::nvset::SetKind;
 use cib_model::secrets::Secrets;
-use health::{Facts, Health, Level};
+use health::{Facts, Health, Level, Verdict};
 use scheduler::{ClusterState, ResourceIdx, Role, Schedule};
 use serde::{Serialize, Serializer};
 use simulate::why::Reason;
@@ -100,6 +100,9 @@ pub struct Resource {
     pub state: State,
     /// `None` for what is no service of its own, such as the check of a virtual IP.
     pub health: Option<Level>,
+    /// `None` for a collection.
+    #[serde(skip)]
+    pub verdict: Option<Verdict>,
     /// Where it is known to be active.
     #[serde(skip)]
     pub places: Vec<Place>,
@@ -253,6 +256,7 @@ fn bare(element: Element<'_>) -> Resource {
         description: text("description"),
         state: State::Stopped,
         health: None,
+        verdict: None,
         places: Vec::new(),
         unclean_places: Vec::new(),
         is_disabled: false,
@@ -390,8 +394,9 @@ pub(crate) fn give_health(all: &mut [Resource], health: &Health) {
         }
         give_health(&mut one.members, health);
 
-        let is_out_of_sight = health.primitives.get(&one.id).is_some_and(|it| it.place.may_run_elsewhere)
-            || one.members.iter().any(|it| it.state == State::Unknown);
+        one.verdict = health.primitives.get(&one.id).map(|it| it.place.verdict());
+        let is_out_of_sight =
+            one.verdict == Some(Verdict::NotKnown) || one.members.iter().any(|it| it.state == State::Unknown);
         if one.state == State::Stopped && is_out_of_sight {
             one.state = State::Unknown;
         }

@@ -155,7 +155,9 @@ fn warnings(cib: &Document, state: &State, vip: &vip::VirtualIp<'_>) -> Vec<Stri
     }
     for node in nodes::members(cib).iter().filter(|node| status::is_member(cib, node)) {
         all.extend(
-            vip.results(node).iter().filter_map(|result| Some(format!("{node}: {}", result.warning?))),
+            vip.results(node)
+                .iter()
+                .filter_map(|result| Some(format!("{node}: {}", result.label(result.warning?)))),
         );
     }
     if let Some(node) = vip.overridden_preference() {

@@ -3,7 +3,7 @@
 use base::{FenceAction, Role};
 use event_log::history::duration;
 use event_log::{ChangeAction, ChangedElement};
-use snapshot::health::Level;
+use snapshot::health::{Level, Verdict};
 use snapshot::{
     Change, Collection, Constraint, Event, EventKind, Failure, Kind, Member, NodeState, Resource, State,
 };
@@ -68,6 +68,9 @@ pub fn overall_state(l: Language, resource: &Resource) -> (Tone, &'static str) {
         (State::Stopped, false) => (Tone::Bad, l.say("Partly stopped", "Detenido en parte")),
         (State::Running, _) if !resource.unclean_places.is_empty() => {
             (Tone::Warn, l.say("Partly unknown", "Desconocido en parte"))
+        }
+        (State::Running, _) if resource.verdict == Some(Verdict::Unverified) => {
+            (Tone::Bad, l.say("Unverified", "Sin verificar"))
         }
         (State::Running, _) if resource.health > Some(Level::Ok) => {
             health(l, resource.health.unwrap_or_default())

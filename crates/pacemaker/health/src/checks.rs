@@ -217,7 +217,7 @@ fn describe_failures(vip: &vip::VirtualIp<'_>, failed: &[&vip::CheckResult<'_>])
     let of_service = Vec::from_iter(of_service.map(|it| it.resource.id()));
 
     let describe = |result: &&vip::CheckResult<'_>| {
-        let failure = result.problem()?;
+        let failure = result.reason.map(str::to_string).or_else(|| result.problem())?;
         let is_ambiguous =
             result.reason.is_some() && of_service.len() > 1 && of_service.contains(&result.check);
         Some(if is_ambiguous { format!("{}: {failure}", result.check) } else { failure })

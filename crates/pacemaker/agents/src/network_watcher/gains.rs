@@ -84,10 +84,6 @@ impl Failure {
             }
         }
     }
-
-    fn text(&self) -> String {
-        format!("the command for the gain has failed: {}", self.cause)
-    }
 }
 
 /// Ends after a success, or when the duty has ended or changed.
@@ -161,11 +157,11 @@ impl Gains {
 
     pub fn fault(&self, service: &Service) -> Option<Fault> {
         let failure = self.of(service).filter(|failure| failure.is_fault())?;
-        Some(Fault { cause: failure.text(), impairment: Some(Impairment::GainFails) })
+        Some(Fault { cause: failure.cause.clone(), impairment: Some(Impairment::GainFails) })
     }
 
     pub fn warning(&self, service: &Service) -> Option<String> {
-        self.of(service).filter(|failure| failure.is_repeating()).map(Failure::text)
+        self.of(service).filter(|failure| failure.is_repeating()).map(|failure| failure.cause.clone())
     }
 }
 

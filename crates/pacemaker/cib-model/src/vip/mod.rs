@@ -244,9 +244,16 @@ impl<'a> CheckResult<'a> {
         match self.level {
             Some(Level::Healthy) => None,
             Some(Level::Uncertain) => Some(format!("the result of {check} is changing")),
-            Some(Level::Failed) => Some(self.reason.map_or_else(|| format!("{check} fails"), str::to_string)),
+            Some(Level::Failed) => {
+                Some(self.reason.map_or_else(|| format!("{check} fails"), |it| self.label(it)))
+            }
             None => Some(format!("{check} has no result")),
         }
+    }
+
+    /// Its reason or its warning. The words of an `--on-gain` command do not say whose they are.
+    pub fn label(&self, words: &str) -> String {
+        if self.cause == Some(LinkCause::Gain) { format!("--on-gain fails: {words}") } else { words.into() }
     }
 }
 

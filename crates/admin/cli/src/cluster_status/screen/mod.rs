@@ -141,7 +141,7 @@ fn names(nodes: &[String]) -> Cell {
 
 fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
     let primitive = snapshot.health.primitives.get(&service.id);
-    let verdict = primitive.map(|it| it.place.verdict());
+    let verdict = service.verdict;
     let addresses = snapshot.addresses_of(service);
     let has_role = |role| service.places.iter().any(|it| it.role == role);
     let is_promoted = has_role(Role::Promoted);
