@@ -294,7 +294,13 @@ fn offer_standby_node(snapshot: &Snapshot, trials: &Trials<'_>, finding: &mut Fi
 
     // Whether that instance could be promoted is known only once its agent has set a score.
     let is_instance = problem.reason == Reason::NoPrimary;
-    finding.evidence.push(Observation::Spare { resource: id.clone(), node: node.clone(), is_instance });
+    let is_in_run = snapshot.rolling_node.as_ref() == Some(node);
+    finding.evidence.push(Observation::Spare {
+        resource: id.clone(),
+        node: node.clone(),
+        is_instance,
+        is_in_run,
+    });
 
     // A repair remains the next step, but a mere query does not end the outage.
     if matches!(

@@ -85,8 +85,11 @@ impl Topic<'_> {
 /// Findings that have one of these in common are one block.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Tie<'a> {
-    /// Resources that groups, colocations or orderings connect.
-    Family(usize),
+    /// Resources that groups, colocations or orderings connect. The faults of those that work cause no outage, and stay apart.
+    Family {
+        number: usize,
+        is_working: bool,
+    },
     AbsentNode(&'a str),
     Quorum,
 }
@@ -151,8 +154,10 @@ impl Snapshot {
 
         // An absent node or a standby costs every service its redundancy, which does not relate their own faults.
         for problem in finding.problems.iter().filter(|it| it.origin != Origin::Expected) {
-            let family = problem.resource.as_ref().and_then(|id| self.health.relations.family(id));
-            ties.extend(family.map(Tie::Family));
+            let Some(id) = &problem.resource else { continue };
+            let owner = self.health.primitives.get(id).filter(|it| !it.is_service).map_or(id, |it| &it.owner);
+            let is_working = self.health.services.get(owner) <= Some(&Level::Degraded);
+            ties.extend(self.health.relations.family(id).map(|number| Tie::Family { number, is_working }));
         }
         ties.extend(finding.awaited_node().map(Tie::AbsentNode));
         if finding.code == Code::Fencing {
@@ -186,6 +191,11 @@ impl Snapshot {
         let risks_quorum = findings.extract_if(1.., |it| it.code == Code::LastVote).count() > 0;
         let outage = self.outage(&findings);
         let mut title = outage.clone().unwrap_or_else(|| self.with_dependents(first));
+        if first.code == Code::Fencing
+            && let Some(waiting) = self.unserved(&findings)
+        {
+            title = text!("{title}; {waiting}", "{title:#}; {waiting:#}");
+        }
         if risks_quorum {
             title = text!(
                 "{title}; the loss of another node would cost quorum",
@@ -213,21 +223,31 @@ impl Snapshot {
 
     /// The title of a block whose most urgent finding is that services do not work.
     fn outage(&self, findings: &[&Finding]) -> Option<Text> {
-        let is_outage = |it: &&Problem| match it.reason {
-            Reason::NotRunning | Reason::CheckFailed { .. } => it.level == Level::Down,
-            Reason::Unconfirmed => it.node.is_none(),
+        let first = findings.first().filter(|it| matches!(it.code, Code::Down | Code::Stopped))?;
+        let problem = first.problems.first().filter(|it| it.origin == Origin::Fault)?;
+        let is_outage = match problem.reason {
+            Reason::NotRunning | Reason::CheckFailed { .. } => problem.level == Level::Down,
+            Reason::Unconfirmed => problem.node.is_none(),
             _ => false,
         };
-        let first = findings.first().filter(|it| matches!(it.code, Code::Down | Code::Stopped))?;
-        first.problems.first().filter(is_outage).filter(|it| it.origin == Origin::Fault)?;
+        self.unserved(findings).filter(|_| is_outage)
+    }
 
-        let problems = || findings.iter().flat_map(|it| &it.problems);
+    /// Names the services of these findings that do not work.
+    fn unserved(&self, findings: &[&Finding]) -> Option<Text> {
         let place_of = |id: &str| self.health.primitives.get(id).map(|it| &it.place);
         // An address that is in place serves nobody while the service behind it is down.
         let verdict = |id| {
             place_of(id).map(Place::verdict).filter(|it| *it != Verdict::Serving).unwrap_or(Verdict::Down)
         };
-        let ids = problems().filter(is_outage).filter_map(|it| it.resource.as_deref());
+        let is_outage = |it: &&Problem| match it.reason {
+            Reason::NotRunning | Reason::NoPrimary | Reason::CheckFailed { .. } => it.level == Level::Down,
+            Reason::Unconfirmed => it.origin == Origin::Fault && it.level > Level::Degraded,
+            _ => false,
+        };
+
+        let problems = findings.iter().flat_map(|it| &it.problems);
+        let ids = problems.filter(is_outage).filter_map(|it| it.resource.as_deref());
         describe_outage(&ids.map(|id| (id, verdict(id))).collect(), place_of)
     }
 

@@ -119,7 +119,10 @@ pub(crate) fn of_check(check: &Problem, snapshot: &Snapshot) -> Remedy {
 
     let is_stuck = snapshot.health.primitives.get(id).is_some_and(|it| !it.is_changing);
     let standby = snapshot.nodes.iter().find(|it| it.state == NodeState::Standby && it.name != node);
-    if is_stuck && let Some(Node { name, .. }) = standby {
+    if is_stuck
+        && let Some(Node { name, .. }) = standby
+        && snapshot.rolling_node.as_ref() != Some(name)
+    {
         return Remedy::Manual(text!(
             "{repair}, or end the standby of {name}: relevo drain {name} --undo",
             "{repair:#}, o saque {name} de standby: relevo drain {name} --undo"

@@ -93,6 +93,9 @@ pub struct Snapshot {
     /// Whether `relevo run` runs the nodes.
     #[serde(skip)]
     pub follows_file: bool,
+    /// The node that an unfinished rolling run has reached.
+    #[serde(skip)]
+    pub rolling_node: Option<String>,
     /// Whether `symmetric-cluster` is false, so that resources run only where a constraint allows it.
     #[serde(skip)]
     pub is_opt_in: bool,
@@ -342,6 +345,7 @@ impl Snapshot {
             is_fencing_off: !cluster.config.options.fencing_enabled,
             has_only_virtual_ips: false,
             follows_file: cib_model::vip::file::is_followed(&cluster.config.cib),
+            rolling_node: status::rolling::progress(cib).and_then(|it| it.pending.into_iter().next()),
             is_opt_in: !cluster.config.options.symmetric,
             health: Health::default(),
             nodes: nodes::all(cluster, &outside.hosts),

@@ -51,6 +51,8 @@ pub enum Observation {
         resource: String,
         node: String,
         is_instance: bool,
+        /// A rolling run has drained the node, which may be half updated.
+        is_in_run: bool,
     },
     Scheduler(ReasonKind),
     /// A further finding of a block, with its cause.

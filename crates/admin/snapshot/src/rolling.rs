@@ -33,8 +33,14 @@ pub(crate) fn keep_node_drained(findings: &mut [Finding]) {
     let undo = Some(Remedy::EndStandby(run.subject));
     let state = Observation::Finding { summary: run.summary, cause: run.cause.map(Box::new) };
 
-    for finding in findings.iter_mut().filter(|it| it.remedy == undo) {
-        finding.remedy = Some(Remedy::ShowRolling);
-        finding.evidence.push(state.clone());
+    for finding in findings {
+        let is_spare =
+            finding.evidence.iter().any(|it| matches!(it, Observation::Spare { is_in_run: true, .. }));
+        if finding.remedy == undo {
+            finding.remedy = Some(Remedy::ShowRolling);
+        }
+        if finding.code != Code::Rolling && (is_spare || finding.remedy == Some(Remedy::ShowRolling)) {
+            finding.evidence.push(state.clone());
+        }
     }
 }

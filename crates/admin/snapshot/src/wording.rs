@@ -30,15 +30,23 @@ impl Observation {
             }
             Observation::FencingProgress { progress, .. } => progress.clone(),
             Observation::Standby { node } => text!("{node} is in standby", "{node} está en standby"),
-            Observation::Spare { resource, node, is_instance } => {
+            Observation::Spare { resource, node, is_instance, is_in_run } => {
                 let service = if *is_instance {
                     text!("an instance of {resource}", "una instancia de {resource}")
                 } else {
                     resource.into()
                 };
+                let step = if *is_in_run {
+                    text!("see relevo rolling status", "vea relevo rolling status")
+                } else {
+                    text!(
+                        "to end that: relevo drain {node} --undo",
+                        "para sacarlo: relevo drain {node} --undo"
+                    )
+                };
                 text!(
-                    "{node} could run {service}, but is in standby (to end that: relevo drain {node} --undo)",
-                    "{node} podría ejecutar {service:#}, pero está en standby (para sacarlo: relevo drain {node} --undo)"
+                    "{node} could run {service}, but is in standby ({step})",
+                    "{node} podría ejecutar {service:#}, pero está en standby ({step:#})"
                 )
             }
             Observation::Scheduler(reason) => reason.to_string().into(),

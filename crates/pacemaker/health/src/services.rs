@@ -240,8 +240,12 @@ pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, he
         let mut problems = assessment.problems(&service);
         health.primitives.insert(service.id.into(), assessment.describe(&service, &problems));
         let is_implied = |it: &Problem| is_absence_silenced && crate::nodes::follows_from_absence(it);
-        let accepted: Vec<_> =
-            problems.extract_if(.., |it| service.accept(it, facts, health) || is_implied(it)).collect();
+        // While an address is down, the failed check of any node may be what keeps it so.
+        let is_down = problems.iter().any(|it| it.level > Level::Degraded && it.origin == Origin::Fault);
+        let is_accepted = |it: &mut Problem| {
+            (service.accept(it, facts, health) || is_implied(it)) && !(is_down && it.is_failed_check())
+        };
+        let accepted: Vec<_> = problems.extract_if(.., is_accepted).collect();
         health.accepted.extend(accepted);
 
         if assessment.checks.helpers.contains(service.id) {

@@ -207,10 +207,11 @@ fn of_location(state: &ClusterState, location: &Location, node: NodeIdx) -> Reas
             return of_role_check(state, location, name, node);
         }
 
-        let text = match result.problem().filter(|_| result.level == Some(Level::Failed)) {
-            Some(why) => text!("a check fails on {node} ({why})", "una comprobación falla en {node} ({why})"),
-            None => text!("a check has yet to pass on {node}", "falta superar una comprobación en {node}"),
+        let Some(why) = result.problem().filter(|_| result.level == Some(Level::Failed)) else {
+            let text = text!("a check has yet to pass on {node}", "falta superar una comprobación en {node}");
+            return Reason::new(&location.id, ReasonKind::Check(text), None);
         };
+        let text = text!("a check fails on {node} ({why})", "una comprobación falla en {node} ({why})");
         let advice = text!(
             "repair {node}; relevo vip shows its checks",
             "repare {node}; relevo vip muestra sus comprobaciones"

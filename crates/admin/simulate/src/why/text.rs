@@ -271,8 +271,13 @@ fn write_steps<'a>(out: &mut String, steps: impl IntoIterator<Item = &'a Step>) 
 /// The remedies for whatever keeps the resource from running, or from running elsewhere.
 pub(super) fn fixes(answer: &Answer) -> Vec<Remedy> {
     let mut all: Vec<&Reason> = answer.reasons.iter().collect();
+    let is_settled = answer.actions.is_empty()
+        && answer.wanted_on.as_slice() == answer.active_on
+        && answer.wanted_on.is_some();
     for place in answer.nodes.iter().filter(|place| !place.chosen) {
-        all.extend(&place.unusable);
+        // That a resource could also run there is no reason to fence a node.
+        let is_needless = |it: &Reason| is_settled && matches!(it.remedy, Some(Remedy::FenceNode(_)));
+        all.extend(place.unusable.iter().filter(|it| !is_needless(it)));
         // Colocated resources ban each other from an unusable node, so there the colocation is not the cause.
         let is_own = |step: &&Step| {
             place.unusable.is_none()

@@ -62,6 +62,16 @@ fn address(checks: &[TestedBy], nodes: &[&[&str]]) -> String {
         .replace("<constraints/>", &format!("<constraints>{bans}</constraints>"))
 }
 
+/// Adds a rolling run that has failed at n2.
+fn with_failed_run(cib: &str) -> String {
+    let record = r#"{"pending":["n2"],"failure":"exit status 100"}"#;
+    let set = format!(
+        "<cluster_property_set id='relevo-rolling'><nvpair id='r' name='relevo-rolling' value='{record}'/>\
+         </cluster_property_set></crm_config>"
+    );
+    cib.replace("</crm_config>", &set)
+}
+
 #[test]
 fn a_check_that_fails_behind_a_broken_one_is_shown_and_is_news() {
     let broken = ["a-disk=0", "a-disk-reason=no such file"];
@@ -148,11 +158,6 @@ fn an_address_that_follows_a_role_has_no_failover_without_its_replica() {
 
 #[test]
 fn every_display_leaves_the_node_of_a_rolling_run_to_that_run() {
-    let record = r#"{"pending":["n2"],"failure":"exit status 100"}"#;
-    let set = format!(
-        "<cluster_property_set id='relevo-rolling'><nvpair id='r' name='relevo-rolling' value='{record}'/>\
-         </cluster_property_set></crm_config>"
-    );
     let drained = cluster(&primitives(&["a"]), &[&["a"], &[]]).replace(
         "<node id='2' uname='n2'/>",
         "<node id='2' uname='n2'><instance_attributes id='s2'><nvpair id='w' name='standby' value='on'/>\
@@ -161,7 +166,7 @@ fn every_display_leaves_the_node_of_a_rolling_run_to_that_run() {
     let health = of_text(&drained, &Outside::default()).health;
     assert_eq!(health.problems[0].remedy.as_deref(), Some("relevo drain n2 --undo"));
 
-    let cib = drained.replace("</crm_config>", &set);
+    let cib = with_failed_run(&drained);
     let summary = of_text(&cib, &Outside::default()).health.summary();
     assert!(summary.contains("has stopped at n2: exit status 100"), "{summary}");
 
@@ -196,4 +201,73 @@ fn each_crash_of_a_fast_loop_counts() {
     }
     let summary = dc.run(&address(&[HTTP], &[&["a", "a-http=1000"], &["a-http=1000"]])).health.summary();
     assert!(summary.contains("a keeps failing (5 times so far)"), "{summary}");
+}
+
+#[test]
+fn a_past_downtime_is_not_blamed_on_a_later_fault() {
+    let services = primitives(&["a", "b"]);
+    let mut dc = Dc::new(3, 2);
+    dc.run(&cluster(&services, &[&["b"], &[], &["a"]]));
+    dc.note(json!({"event": "lost", "node": "n3", "resources": {"a": {"nodes": ["n3"], "promoted": []}}}));
+    dc.run(&cluster(&services, &[&["b"], &[], &["offline"]]));
+    dc.fail("start", "b", "n2", "out of memory");
+    for _ in 0..2 {
+        dc.run(&cluster(&services, &[&["a", "b"], &["b:out of memory"], &["offline"]]));
+    }
+
+    let subject = dc.incident().subject("WARNING c", None, 0);
+    assert!(
+        subject.contains("a was down") && subject.contains("n3") && !subject.contains("memory"),
+        "{subject}"
+    );
+}
+
+#[test]
+fn a_failed_replica_is_no_cause_of_the_outage_of_a_dependent() {
+    let resources = format!("<clone id='c'>{}</clone>{}", primitives(&["db"]), primitives(&["app"]));
+    let order = "<constraints><rsc_order id='o1' first='c' then='app'/></constraints>";
+    let cib = cluster(&resources, &[&["db", "app:syntax error"], &["db:disk full", "app:syntax error"]]);
+
+    let all = blocks(&of_text(&cib.replace("<constraints/>", order), &Outside::default()));
+    let [outage, replica] = &all[..] else { panic!("{all:?}") };
+    assert!(outage[0] == "app is down" && !outage.concat().contains("disk full"), "{outage:?}");
+    assert_eq!(replica[..2], ["db has 1 of 2 instances", "start of db failed on n2: disk full"]);
+}
+
+#[test]
+fn no_silence_hides_a_failed_check_during_an_outage() {
+    let silenced = |holder: &[&str]| {
+        let cib = address(&[HTTP], &[holder, &["a-http=0", "a-http-reason=pool empty"]]);
+        of_text(&with_property(&cib, keys::PROPERTY, "degraded:a"), &Outside::default()).health.summary()
+    };
+    assert_eq!(silenced(&["a", "a-http=1000"]), "ok (silenced problems: 1)");
+    assert!(silenced(&["a", "a-http=0", "a-http-reason=refused"]).contains("pool empty"));
+}
+
+#[test]
+fn a_check_that_does_not_run_on_a_drained_node_needs_no_repair() {
+    let cib = address(&[TestedBy { is_required: true, ..HTTP }], &[&["standby=on"], &["a-http=0"]]);
+    let schedule = schedule(Document::parse(&cib).unwrap(), &Settings::default()).unwrap();
+    let answer = simulate::why::explain(&schedule, "a").unwrap().remove(0);
+
+    let steps = answer.nodes.iter().flat_map(|it| &it.steps);
+    let advice = Vec::from_iter(steps.filter_map(|it| it.reason.remedy.as_ref()).map(Remedy::command));
+    assert_eq!(advice, ["repair n2; relevo vip shows its checks"]);
+}
+
+#[test]
+fn an_outage_does_not_offer_the_node_at_which_a_rolling_run_has_failed() {
+    let cib = with_failed_run(&cluster(&primitives(&["a"]), &[&["a:full"], &["standby=on"]]));
+    let summary = of_text(&cib, &Outside::default()).health.summary();
+    assert!(summary.contains("has stopped at n2") && !summary.contains("--undo"), "{summary}");
+}
+
+#[test]
+fn a_pending_fencing_names_the_services_that_wait_for_it() {
+    let device = "<primitive id='f' class='stonith' type='fence_x'/>";
+    let cib = cluster(&(primitives(&["a"]) + device), &[&[], &[], &["a"]])
+        .replace("name='stonith-enabled' value='false'", "name='stonith-enabled' value='true'")
+        .replace("uname='n3' in_ccm='true' crmd='online'", "uname='n3' in_ccm='false' crmd='offline'");
+    let title = &blocks(&of_text(&cib, &Outside::default()))[0][0];
+    assert!(title.starts_with("n3 is waiting to be fenced") && title.ends_with("a may be down"), "{title}");
 }

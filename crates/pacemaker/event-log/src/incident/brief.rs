@@ -78,6 +78,10 @@ struct ShortCause {
     words: String,
 }
 
+fn without_quorum(lost: &[String]) -> ShortCause {
+    ShortCause { node: None, words: format!("no quorum without {}", lost.join(", ")) }
+}
+
 impl Incident {
     #[must_use]
     pub fn brief(&self, now_ms: i64) -> Brief {
@@ -101,6 +105,8 @@ impl Incident {
             self.brief_cause().english
         } else if began_twice && !self.is_open() && !self.is_split && !self.duplicates.is_empty() {
             self.impact(now_ms).english
+        } else if self.is_titled_by_downtime(now_ms) {
+            format!("{}: {}", self.impact(now_ms), self.cause_of_downtime())
         } else {
             format!("{}: {}", self.impact(now_ms), self.brief_cause())
         };
@@ -113,19 +119,37 @@ impl Incident {
             && self.own_blocks().first().is_some_and(Block::has_fault_as_title)
     }
 
-    /// The headline as the subject of a message. If that is too long, it has the most complete form of the cause that fits.
-    /// `outage` names all that is down in the cluster, or that was, and replaces this incident's own impact.
+    /// The headline as the subject of a message. `outage` names all that is down in the cluster, and replaces this incident's own
+    /// impact.
     #[must_use]
     pub fn subject(&self, label: &str, outage: Option<&str>, now_ms: i64) -> String {
-        let (impact, headline) = match outage {
-            Some(outage) => (outage.into(), format!("{outage}: {}", self.brief_cause())),
-            None => (self.impact(now_ms).english, self.headline(now_ms)),
-        };
+        if let Some(outage) = outage {
+            let headline = format!("{outage}: {}", self.brief_cause());
+            return self.fit(label, outage, &headline, self.short_cause(now_ms));
+        }
+
+        let mut cause = self.short_cause(now_ms);
+        if self.is_titled_by_downtime(now_ms) {
+            cause = self.short_cause_of_downtime();
+        } else if let Some(cause) = cause.as_mut().filter(|_| self.is_titled_by_fault(now_ms)) {
+            cause.node = None;
+        }
+        self.fit(label, &self.impact(now_ms).english, &self.headline(now_ms), cause)
+    }
+
+    /// The subject that tells a target of critical alerts that only a warning remains.
+    pub(crate) fn all_clear(&self, label: &str, now_ms: i64) -> String {
+        let impact = self.past_outage(now_ms).english;
+        let headline = format!("{impact}: {}", self.cause_of_downtime());
+        self.fit(label, &impact, &headline, self.short_cause_of_downtime())
+    }
+
+    /// If the headline is too long for a subject, this takes the impact with the most complete form of the cause that fits.
+    fn fit(&self, label: &str, impact: &str, headline: &str, cause: Option<ShortCause>) -> String {
         let impact = one_line(&format!("{label}: {impact}"));
         let mut forms = vec![one_line(&format!("{label}: {headline}"))];
-        if let Some(ShortCause { node, words }) = self.short_cause(now_ms) {
-            let unnamed = node.filter(|_| outage.is_some() || !self.is_titled_by_fault(now_ms));
-            forms.extend(unnamed.map(|node| one_line(&format!("{impact} ({node}: {words})"))));
+        if let Some(ShortCause { node, words }) = cause {
+            forms.extend(node.map(|node| one_line(&format!("{impact} ({node}: {words})"))));
             forms.push(one_line(&format!("{impact} ({words})")));
         }
 
@@ -155,7 +179,7 @@ impl Incident {
         if let Trigger::NodeLost { nodes, quorum_lost: true } = &self.trigger
             && (!self.is_open() || self.waits.contains(&Wait::Quorum))
         {
-            return Some(ShortCause { node: None, words: format!("no quorum without {}", nodes.join(", ")) });
+            return Some(without_quorum(nodes));
         }
 
         let blocks = self.own_blocks();
@@ -175,9 +199,23 @@ impl Incident {
             return Some(ShortCause { node: Some(node.clone()), words: reason.clone() });
         }
 
+        // The first fault may have been repaired, while a problem without a short form lasts.
+        self.short_first_fault().filter(|_| !has_lasting)
+    }
+
+    fn cause_of_downtime(&self) -> Text {
+        let Some(problem) = self.lasting_cause_of_outage() else { return self.first_fault() };
+        explained(problem)
+    }
+
+    fn short_cause_of_downtime(&self) -> Option<ShortCause> {
+        let Some(problem) = self.lasting_cause_of_outage() else { return self.short_first_fault() };
+        self.short_problem(problem)
+    }
+
+    fn short_first_fault(&self) -> Option<ShortCause> {
         match (&self.cause, &self.trigger) {
-            // The first fault may have been repaired, while a problem without a short form lasts.
-            _ if has_lasting => None,
+            (_, Trigger::NodeLost { nodes, quorum_lost: true }) => Some(without_quorum(nodes)),
             (Some(cause), _) => self.short_problem(cause),
             (None, Trigger::OperationFailed { node, reason, .. }) => {
                 Some(ShortCause { node: Some(node.clone()), words: reason.clone() })

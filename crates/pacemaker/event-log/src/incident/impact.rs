@@ -79,7 +79,7 @@ impl Incident {
     }
 
     /// What to tell a target of critical alerts when only a warning remains.
-    pub(crate) fn past_outage(&self, now_ms: i64) -> Text {
+    pub(super) fn past_outage(&self, now_ms: i64) -> Text {
         let ended = || text!("the outage has ended", "la interrupción ha terminado");
         self.downtime(now_ms).unwrap_or_else(ended)
     }
@@ -103,11 +103,7 @@ impl Incident {
             return Some(duplicates);
         }
 
-        // The downtime is no longer the news after a later outage, or once its cause has been repaired.
-        let is_outdated = !self.problems.is_empty()
-            && (self.concurrent_outage.is_some()
-                || !self.problems.iter().any(|it| self.has_caused_outage(it)));
-        if let Some(downtime) = self.downtime(now_ms).filter(|_| !is_outdated) {
+        if let Some(downtime) = self.recent_downtime(now_ms) {
             return Some(downtime);
         }
 
@@ -144,10 +140,29 @@ impl Incident {
         all.or_else(|| self.duplicates.first().map(Problem::summary))
     }
 
-    fn has_caused_outage(&self, problem: &Problem) -> bool {
-        let Some(node) = &problem.node else { return false };
-        self.outages.iter().any(|it| it.from_node == *node)
-            || matches!(&self.trigger, Trigger::NodeLost { nodes, .. } if nodes.contains(node))
+    /// The downtime, unless it is no longer the news: after a later outage, or once its cause has been repaired.
+    fn recent_downtime(&self, now_ms: i64) -> Option<Text> {
+        let is_outdated = !self.problems.is_empty()
+            && (self.concurrent_outage.is_some() || self.lasting_cause_of_outage().is_none());
+        self.downtime(now_ms).filter(|_| !is_outdated)
+    }
+
+    /// Whether the impact is a downtime that has ended.
+    pub(super) fn is_titled_by_downtime(&self, now_ms: i64) -> bool {
+        let has_other_impact =
+            present_outage(&[self]).is_some() || self.may_affect_clients() || !self.duplicates.is_empty();
+        !has_other_impact && self.recent_downtime(now_ms).is_some()
+    }
+
+    /// The problem of a node that the services had to leave. Later faults of other nodes and services did not cause the downtime.
+    pub(super) fn lasting_cause_of_outage(&self) -> Option<&Problem> {
+        self.problems.iter().find(|problem| {
+            let Some(node) = &problem.node else { return false };
+            let is_hit = |id: &String| problem.resource.as_ref().is_none_or(|own| own == id);
+            let was_lost = matches!(&self.trigger, Trigger::NodeLost { nodes, .. } if nodes.contains(node));
+            !problem.is_possible_split()
+                && self.outages.iter().any(|it| (was_lost || it.from_node == *node) && is_hit(&it.resource))
+        })
     }
 
     /// The services that do not work now, whether or not their downtime is being measured.

@@ -48,13 +48,13 @@ impl Due {
     #[must_use]
     pub fn subject(&self, cluster: &str, now_ms: i64) -> String {
         let word = if self.severity > Severity::Info { self.severity.name() } else { "resolved" };
+        let label = format!("{} {cluster}", word.to_uppercase());
         let incident = &self.row.incident;
-        let outage = match self.severity {
-            Severity::Critical => self.status.outage.clone(),
-            Severity::Info if incident.is_open() => Some(incident.past_outage(now_ms).english),
-            _ => None,
-        };
-        incident.subject(&format!("{} {cluster}", word.to_uppercase()), outage.as_deref(), now_ms)
+        match self.severity {
+            Severity::Critical => incident.subject(&label, self.status.outage.as_deref(), now_ms),
+            Severity::Info if incident.is_open() => incident.all_clear(&label, now_ms),
+            _ => incident.subject(&label, None, now_ms),
+        }
     }
 
     /// The record of its successful delivery.
