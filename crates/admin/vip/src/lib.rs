@@ -38,11 +38,11 @@ pub use apply::{Detail, apply, predict};
 pub use claim::Claim;
 pub use conversion::plan_conversion;
 pub use manage::{VirtualIp, ip_of, list, move_to, remove};
-pub use members::{NodeChange, RemovalReport};
-pub use plan::{Plan, plan};
+pub use members::{ChangesReport, NodeChange, RemovalReport, RosterReport};
+pub use plan::{Plan, PlanReport, plan};
 pub use preference::undo_move;
 pub use quorum::QuorumRule;
-pub use request::{CheckOptions, Millis, Request};
+pub use request::{CheckOptions, Millis, Request, RequestReport};
 pub use site::SiteReport;
 pub use step::Step;
 

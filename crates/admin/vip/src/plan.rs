@@ -20,7 +20,7 @@ use super::survey::{self, Question, Surveys, failures};
 use super::{QuorumRule, Request, Step, fast, members, new_cluster, notes, place, quorum, repair};
 
 reports! {
-    enum PlanReport {
+    pub enum PlanReport {
         Removes { nodes: String } = Other("This removes {nodes} from the cluster"),
         Unnamed { nodes: String } = Other(
             "The named hosts are already in a cluster with {nodes}, which --nodes lacks. Complete the list, or confirm the removal \

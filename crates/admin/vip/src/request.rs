@@ -26,7 +26,7 @@ const RECOVERY_MS: u32 = 2_000;
 const MAX_INTERFACE_BYTES: usize = 15;
 
 reports! {
-    enum RequestReport {
+    pub enum RequestReport {
         Address { text: String } = Other("'{text}' is not a unicast IP address, such as 192.0.2.10 or 2001:db8::10"),
         Repeated { text: String } = Other("'{text}' is given twice"),
         Prefix { text: String } = Other("'{text}' is not a valid prefix length for this address"),

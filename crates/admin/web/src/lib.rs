@@ -41,7 +41,7 @@ pub use permits::{Draft, Permit};
 pub use revisions::{CONTROLLER, Diff, Reversal, Revision, Revisions};
 use snapshot::Snapshot;
 use snapshot::history::EventLog;
-pub use translate::{WebReport, spanish_report};
+pub use translate::{WebReport, form_wording, spanish_report};
 pub use view::{Filter, LIVE, View};
 use xml::Document;
 

@@ -19,7 +19,7 @@ const JOIN_TIMEOUT_S: u64 = 20;
 const JOIN_TOKEN_TIMEOUTS: u64 = 2;
 
 reports! {
-    enum AdmissionReport {
+    pub enum AdmissionReport {
         ForeignAddress { node: String, address: String } =
             Other("{node} does not have the address {address}, so Corosync could not start there. Give its own with addr="),
         QuorumLoss = Other(

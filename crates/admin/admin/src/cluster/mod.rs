@@ -21,6 +21,7 @@ pub mod uidgid;
 mod verify;
 
 pub use crate::remote::progress::{NodeAction, Progress};
+pub use admission::AdmissionReport;
 pub use config::{Config, ConfigUpdate, Options, generate_uuid, set_authkey, update_config};
 pub use destroy::{destroy_all, destroy_local};
 pub use hosts::HostCheckReport;

@@ -516,6 +516,48 @@ mod tests {
     }
 
     #[test]
+    fn a_refusal_names_fields_and_no_options() {
+        use admin::notification::NotificationReport;
+        use admin::remote::{Remedy, RemoteReport, RequestReport, Step};
+
+        let node = || "n3".to_string();
+        let (step, remedy) = (Step::SendFiles, Remedy::RepeatWithForce);
+        for (report, expected) in [
+            (Report::new(NotificationReport::NotAdded), ["\"Do not send a test", "«No enviar un mensaje"]),
+            (Report::new(NotificationReport::NeedsServer), ["\"Mail server", "«Servidor de correo"]),
+            (Report::new(vip::RequestReport::ManyPreferred), ["\"Preferred node\"", "«Nodo preferido»"]),
+            (Report::new(vip::RosterReport::NotHere { node: node() }), ["\"Hosts\"", "«Equipos»"]),
+            (Report::new(vip::PlanReport::Unnamed { nodes: node() }), ["\"Hosts\"", "«Equipos»"]),
+            (Report::new(vip::SiteReport::Silent { node: node() }), ["\"Add a node\"", "«Añadir un nodo»"]),
+            (
+                Report::new(RequestReport::Unreachable { node: node(), reason: "refused".into() }),
+                ["refused"; 2],
+            ),
+            (
+                Report::new(RemoteReport::Incomplete {
+                    step,
+                    succeeded: Vec::new(),
+                    failed: vec![node()],
+                    remedy,
+                }),
+                ["n3"; 2],
+            ),
+        ] {
+            let message = message(&report);
+            assert!(
+                message.text.contains(" --")
+                    || message.text.starts_with("--")
+                    || message.text.contains("(--"),
+                "{report}"
+            );
+            for (language, part) in [Language::English, Language::Spanish].into_iter().zip(expected) {
+                let text = message.text_in(language);
+                assert!(text.contains(part) && !text.contains("--"), "{text}");
+            }
+        }
+    }
+
+    #[test]
     fn the_refusals_that_protect_services_are_translated() {
         use admin::checkpoint::CheckpointReport;
 

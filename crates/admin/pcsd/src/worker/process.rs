@@ -27,11 +27,13 @@ fn send(line: &Line) {
 }
 
 pub(crate) fn message(report: &Report) -> Message {
+    let (form_text, spanish) = web::form_wording(report).map(|text| (text.english, text.spanish)).unzip();
     Message {
         severity: report.severity,
         code: report.code(),
         text: report.to_string(),
-        spanish: web::spanish_report(report),
+        form_text,
+        spanish: spanish.or_else(|| web::spanish_report(report)),
         flag: report.open_flag(),
         progress: progress::of(report),
         json: json!(report),

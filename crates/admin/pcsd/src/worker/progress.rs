@@ -33,7 +33,7 @@ pub(super) fn of(report: &Report) -> Vec<(String, Progress)> {
         }
         other => {
             // The node's name is shown beside the text.
-            let text = report.to_string();
+            let text = web::form_wording(report).map_or_else(|| report.to_string(), |text| text.english);
             let text = text.strip_prefix(&format!("{node}: ")).unwrap_or(&text).to_string();
             match report.severity {
                 Severity::Info if !matches!(other, Some(Step::CorosyncLeftRunning { .. })) => {

@@ -93,7 +93,9 @@ pub struct Message {
     pub severity: Severity,
     pub code: Code,
     pub text: String,
-    /// The translation of the text, if it has one.
+    /// What the web UI says instead, if the text names an option that a form lacks.
+    pub form_text: Option<String>,
+    /// The translation of what the web UI says, if it has one.
     pub spanish: Option<String>,
     /// The flag that would override this error.
     pub flag: Option<ForceFlag>,
@@ -108,8 +110,10 @@ impl Message {
         self.severity == Severity::Error
     }
 
+    /// The text for the web UI.
     pub fn text_in(&self, language: Language) -> &str {
-        self.spanish.as_ref().filter(|_| language == Language::Spanish).unwrap_or(&self.text)
+        let translation = self.spanish.as_ref().filter(|_| language == Language::Spanish);
+        translation.or(self.form_text.as_ref()).unwrap_or(&self.text)
     }
 
     /// What is compared between two previews. A quotation is left out, because it may contain a time or a counter.

@@ -17,7 +17,7 @@ use crate::plan::Candidate;
 use crate::survey::Problem;
 
 reports! {
-    enum ChangesReport {
+    pub enum ChangesReport {
         HasResources { node: String } = Other(
             "{node} would have to be reset, but it has fencing, or resources that the running cluster cannot replace. Make sure \
              that they are stopped, run 'pcs cluster destroy' there, and repeat the command"

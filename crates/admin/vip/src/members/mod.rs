@@ -13,7 +13,9 @@ mod roster;
 mod standing;
 
 pub use change::NodeChange;
+pub use changes::ChangesReport;
 pub(crate) use changes::plan;
 pub use removal::RemovalReport;
 pub(crate) use roster::Roster;
+pub use roster::RosterReport;
 pub(crate) use standing::{Standing, describe};

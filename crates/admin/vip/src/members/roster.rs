@@ -21,7 +21,7 @@ use crate::request::Wanted;
 const FORMING_TIMEOUT_S: u64 = 30;
 
 reports! {
-    pub(super) enum RosterReport {
+    pub enum RosterReport {
         Forming { node: String } = Other("{node} is starting or stopping"),
         NamedAndRemoved { node: String } = Other("{node} is given both in --nodes and in --remove-node"),
         Repeated { node: String } = Other("{node} is given twice in --nodes"),

@@ -1,5 +1,6 @@
 //! The definition of a form's field, and the values that a form has for its fields.
 
+use base::{Text, text};
 use operations::Pairs;
 
 use super::Label;
@@ -60,6 +61,12 @@ impl Field {
             mask: None,
             must_be_typed: false,
         }
+    }
+
+    /// Its label in quotation marks, for a sentence that refers to it.
+    pub(crate) fn quoted(&self) -> Text {
+        let (english, spanish) = self.label;
+        text!("\"{english}\"", "«{spanish}»")
     }
 
     pub(super) const fn input(self, input: Input) -> Field {

@@ -33,12 +33,12 @@ const CRITICAL: &Field = &Field::new(
     "critical",
     ("Send only outages, as for a pager", "Enviar solo las caídas, como para un busca"),
 );
-const UNTESTED: &Field =
+pub(crate) const UNTESTED: &Field =
     &Field::new("untested", ("Do not send a test message", "No enviar un mensaje de prueba"));
 const RECIPIENT: &Field = &Field::new("recipient", ("Mail address", "Dirección de correo"));
 const SENDER: &Field = &Field::new("sender", ("Sender (optional)", "Remitente (opcional)"));
-const SERVER: &Field = &Field::new("server", ("Mail server (optional)", "Servidor de correo (opcional)"))
-    .hint(
+pub(crate) const SERVER: &Field =
+    &Field::new("server", ("Mail server (optional)", "Servidor de correo (opcional)")).hint(
         "smtp://HOST or smtps://HOST:PORT. Without it, every node needs sendmail.",
         "smtp://HOST o smtps://HOST:PUERTO. Sin él, cada nodo necesita sendmail.",
     );

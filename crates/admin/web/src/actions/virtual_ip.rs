@@ -34,7 +34,7 @@ const SERVICE: &Field = &Field::new("service", ("Service (optional)", "Servicio 
     "A systemd unit that is installed on every node, such as haproxy.",
     "Una unidad de systemd instalada en todos los nodos, como haproxy.",
 );
-const CHECK: &Field = &Field::new("check", ("Health check (optional)", "Comprobación de salud (opcional)"))
+pub(crate) const CHECK: &Field = &Field::new("check", ("Health check (optional)", "Comprobación de salud (opcional)"))
     .hint(
         "http://localhost/health, tcp://localhost:443 or the path of a script. It is tried on every node first.",
         "http://localhost/health, tcp://localhost:443 o la ruta de un script. Se prueba antes en todos los nodos.",
@@ -43,7 +43,8 @@ const GATEWAY: &Field = &Field::new(
     "gateway",
     ("Gateway that the node must reach (optional)", "Puerta de enlace que el nodo debe alcanzar (opcional)"),
 );
-const PREFERRED_NODE: &Field = &Field::new("prefer", ("Preferred node", "Nodo preferido")).input(Input::Node);
+pub(crate) const PREFERRED_NODE: &Field =
+    &Field::new("prefer", ("Preferred node", "Nodo preferido")).input(Input::Node);
 
 actions! {
     pub static VIP_UPDATE: Action = Action::new(

@@ -3,6 +3,7 @@
 //! No match in these modules has a catch-all arm, so a new kind of reason does not compile without its
 //! translation. Exit reasons of agents and the messages of pcs stay in English.
 
+mod forms;
 mod incidents;
 mod obstacles;
 mod properties;
@@ -19,6 +20,7 @@ use snapshot::{Finding, Observation};
 use status::Remedy;
 use status::protection::Verdict;
 
+pub use forms::form_wording;
 pub(crate) use properties::property;
 pub use reports::{WebReport, spanish_report};
 

@@ -5,7 +5,7 @@ use admin::resource::forecast::ForecastReport;
 use admin::{Report, reports};
 use procedures::undo::UndoReport;
 use status::protection::Verdict;
-use vip::{RemovalReport, SiteReport};
+use vip::RemovalReport;
 
 use super::Translate;
 
@@ -34,12 +34,6 @@ pub fn spanish_report(report: &Report) -> Option<String> {
         return Some(format!(
             "El clúster está esperando el fencing de {nodes}. Hasta que se complete, un recurso que se detenga no podrá \
              iniciarse en otro nodo, así que no se ha cambiado nada. Espere al fencing, o repárelo si falla"
-        ));
-    }
-    if let Some(SiteReport::Silent { node }) = report.kind() {
-        return Some(format!(
-            "{node} está fuera del clúster y no responde, así que no se puede readmitir ahora. Enciéndalo o restablezca su \
-             conexión, y repita esto. Si tiene otra dirección, indíquela en --nodes"
         ));
     }
     if let Some(removal) = report.kind() {
@@ -122,7 +116,6 @@ mod tests {
     fn the_refusals_about_a_virtual_ip_are_translated() {
         for report in [
             Report::new(CheckpointReport::AdoptedService { id: "n3".into() }),
-            Report::new(SiteReport::Silent { node: "n3".into() }),
             Report::new(RemovalReport::WouldStop { ids: "db".into(), nodes: "n3".into() }),
         ] {
             assert!(spanish_report(&report).is_some_and(|text| text.contains("n3")), "{report}");
