@@ -25,8 +25,10 @@ mod views;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use admin::notification::LastTest;
 use base::iso8601::Zone;
 pub use effects::{
     Effect, Plan, abandoned, effects, failed_check, failed_checks, hidden_effects, lost_page, pending_fencing,
@@ -100,6 +102,8 @@ pub enum Details {
     Revisions(Arc<Revisions>),
     Diff(Arc<Diff>),
     NodeLog(Arc<NodeLog>),
+    /// By the id of the notification target.
+    LastTests(Arc<BTreeMap<String, LastTest>>),
     /// Why they could not be read.
     Failed(String),
 }

@@ -120,6 +120,7 @@ impl View {
             self,
             View::Clusters
                 | View::Daemons
+                | View::Notifications
                 | View::Permissions
                 | View::Watchdogs
                 | View::Job(_)

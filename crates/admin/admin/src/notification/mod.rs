@@ -15,11 +15,11 @@ pub use delivery::deliver;
 pub use event_log::notification::{Channel, Options, Target};
 use event_log::notification::{MARKER, host};
 pub use message::{Message, Sender};
-pub use trial::{answer_test, test};
+pub use trial::{LastTest, answer_test, last_tests, test};
 use xml::Document;
 
 use crate::report::common;
-use crate::{Env, Error, Report, Reports, reports};
+use crate::{Env, Error, Report, Reports, dry_run, reports};
 
 /// An alert must name an agent, although the cluster never runs this one for it.
 const AGENT: &str = "/usr/sbin/relevo";
@@ -44,6 +44,7 @@ reports! {
             Other("Sent a test message to '{id}' ({destination}) from {node}"),
         Offline { node: String } = Other("{node} is offline and was not tested"),
         NoAnswer { node: String } = Other("{node} did not answer and was not tested; it may run an earlier release"),
+        NotRecorded { reason: String } = Other("the web UI may show the result of an earlier test: {reason}"),
         ProxyOfShell = Other("the daemons do not use the proxy of this shell; name it with --proxy"),
         InvalidProxy = Other("the proxy must be a URL such as http://HOST:PORT or socks5h://HOST:PORT"),
         InvalidHeader = Other("a header must have the form 'NAME: VALUE', on one line"),
@@ -216,5 +217,12 @@ pub fn remove(env: &mut Env<'_>, id: &str) -> Result<(), Error> {
         return Err(Error::failed(NotificationReport::InFile { id: target.id }));
     }
 
-    crate::alert::delete(env, &[target.id])
+    crate::alert::delete(env, &[target.id])?;
+    if env.store.is_live()
+        && !dry_run::is_on()
+        && let Err(error) = trial::forget(id)
+    {
+        env.warn(NotificationReport::NotRecorded { reason: error.to_string() });
+    }
+    Ok(())
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use event_log::notification::{TEST_ATTRIBUTE, Test, TestStage};
 use pacemaker_client::{Attributes, Place, Update};
+use serde::{Deserialize, Serialize};
 
 use super::{Message, NotificationReport, Sender, Target, deliver, target};
 use crate::{Env, Error, Report, dry_run};
@@ -16,6 +17,17 @@ const BEGIN_TIMEOUT: Duration = Duration::from_secs(15);
 const TIMEOUT: Duration = Duration::from_secs(40);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const PROXY_VARIABLES: [&str; 5] = ["http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"];
+
+/// The result of the last test of a target. Each tested node keeps it in a private attribute, so that every node can show it
+/// and the CIB does not change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LastTest {
+    pub at_ms: i64,
+    /// Tells the target from a later one with the same id.
+    destination: String,
+    /// Empty if the test has succeeded.
+    pub failures: Vec<String>,
+}
 
 /// Has a test message sent from every node that is online.
 ///
@@ -62,6 +74,11 @@ pub fn test(env: &mut Env<'_>, id: &str) -> Result<(), Error> {
             TestStage::Failed(reason) => failures.push(format!("{node}: {reason}")),
         }
     }
+
+    let result = LastTest { at_ms: snapshot::incidents::now_ms(), destination, failures: failures.clone() };
+    if let Err(error) = record(id, &nodes, &result) {
+        env.warn(NotificationReport::NotRecorded { reason: error.to_string() });
+    }
     if failures.is_empty() {
         return Ok(());
     }
@@ -82,14 +99,56 @@ fn publish(
     node: Option<&str>,
     test: Option<&Test>,
 ) -> Result<(), pacemaker_client::Error> {
-    let value = test.map(|test| serde_json::json!(test).to_string());
-    attributes.update(&Update {
-        name: TEST_ATTRIBUTE,
-        value: value.as_deref(),
-        node,
-        private: true,
-        ..Update::default()
-    })
+    set_private(attributes, TEST_ATTRIBUTE, node, test)
+}
+
+fn set_private(
+    attributes: &mut Attributes,
+    name: &str,
+    node: Option<&str>,
+    value: Option<&impl Serialize>,
+) -> Result<(), pacemaker_client::Error> {
+    let value = value.map(|value| serde_json::json!(value).to_string());
+    attributes.update(&Update { name, value: value.as_deref(), node, private: true, ..Update::default() })
+}
+
+fn result_attribute(target: &str) -> String {
+    format!("relevo-notify-result-{target}")
+}
+
+fn record(target: &str, nodes: &[String], result: &LastTest) -> Result<(), pacemaker_client::Error> {
+    let mut attributes = connect()?;
+    for node in nodes {
+        set_private(&mut attributes, &result_attribute(target), Some(node), Some(result))?;
+    }
+    Ok(())
+}
+
+/// Deletes the result of a removed target.
+pub(super) fn forget(target: &str) -> Result<(), pacemaker_client::Error> {
+    let mut attributes = connect()?;
+    let name = result_attribute(target);
+    for answer in attributes.query(&name, None)? {
+        set_private(&mut attributes, &name, Some(&answer.node), None::<&LastTest>)?;
+    }
+    Ok(())
+}
+
+/// The last test of each target that has had one, by its id.
+///
+/// # Errors
+/// If Pacemaker does not answer.
+pub fn last_tests(targets: &[Target]) -> Result<BTreeMap<String, LastTest>, pacemaker_client::Error> {
+    let mut attributes = connect()?;
+    let mut found = BTreeMap::new();
+    for target in targets {
+        let answers = attributes.query(&result_attribute(&target.id), None)?;
+        let results =
+            answers.into_iter().filter_map(|answer| serde_json::from_str::<LastTest>(&answer.value?).ok());
+        let own = results.filter(|result| result.destination == target.channel.destination());
+        found.extend(own.max_by_key(|result| result.at_ms).map(|result| (target.id.clone(), result)));
+    }
+    Ok(found)
 }
 
 /// Returns how far each node has got.

@@ -1,4 +1,4 @@
-//! Loads the data from outside the CIB that some views need: the event log, checkpoints and logs.
+//! Loads the data from outside the CIB that some views need: the event log, checkpoints, logs and the results of test messages.
 //!
 //! ACLs cannot filter any of it, so it is loaded only for users who may read the whole CIB.
 
@@ -55,6 +55,13 @@ pub async fn load(shared: &AppState, user: &User, shown: &Observed, viewer: &Vie
             let html: Option<Result<String, String>> =
                 client::query(user, &protocol::Request::LogPage(page)).await;
             html.unwrap_or_else(|| Err("the event log was not read in time".into())).map(Details::Rendered)
+        }
+        (View::Notifications, ClusterState::Running(running)) => {
+            blocking(running, |running| {
+                let tests = admin::notification::last_tests(&running.snapshot.notification_targets);
+                Ok(Details::LastTests(Arc::new(tests.map_err(|error| error.to_string())?)))
+            })
+            .await
         }
         (View::Diff(from, to), ClusterState::Running(running)) => {
             blocking(running, move |running| {

@@ -56,6 +56,7 @@ fn of_notification(report: &NotificationReport) -> Option<Text> {
         | R::Sent { .. }
         | R::Offline { .. }
         | R::NoAnswer { .. }
+        | R::NotRecorded { .. }
         | R::InvalidProxy
         | R::InvalidHeader
         | R::InvalidLogin

@@ -9,7 +9,7 @@ use crate::actions::notifications::{
 };
 use crate::components::{act, act_on, pill, time};
 use crate::phrases::Tone;
-use crate::{Language, Running, View, Viewer};
+use crate::{Details, Language, Running, View, Viewer};
 
 pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Html {
     let snapshot = &running.snapshot;
@@ -32,6 +32,7 @@ pub(super) fn render(running: &Running, view: &View, viewer: &Viewer) -> Html {
         section.panel {
             h2 { (l.say("Targets", "Destinos")) }
             ul.rows { @for target in &snapshot.notification_targets { (row(snapshot, target, view, viewer)) } }
+            @if matches!(viewer.details, Details::Failed(_)) { (super::unavailable(viewer)) }
             @if notifies_no_one(running, viewer) { p.caution { (no_one(l)) } }
             @else if snapshot.notification_targets.is_empty() { p.soft { (l.say("No targets.", "No hay destinos.")) } }
         }
@@ -87,6 +88,10 @@ fn row(snapshot: &Snapshot, target: &Target, view: &View, viewer: &Viewer) -> Ht
         Channel::Script { .. } => "Script",
     };
     let last = snapshot.last_attempts.get(&target.id);
+    let test = match &viewer.details {
+        Details::LastTests(all) => all.get(&target.id),
+        _ => None,
+    };
     html! {
         li {
             div {
@@ -96,6 +101,14 @@ fn row(snapshot: &Snapshot, target: &Target, view: &View, viewer: &Viewer) -> Ht
                     @match &attempt.failure {
                         Some(reason) => p.bad { (l.say("Last notification failed: ", "Última notificación fallida: ")) (time(viewer, at_ms / 1_000)) ", " (reason) },
                         None => p.soft { (l.say("Last notification: ", "Última notificación: ")) (time(viewer, at_ms / 1_000)) },
+                    }
+                }
+                @if let Some(test) = test {
+                    @let at = time(viewer, test.at_ms / 1_000);
+                    @if test.failures.is_empty() {
+                        p.soft { (l.say("Last test succeeded: ", "Última prueba correcta: ")) (at) }
+                    } @else {
+                        p.bad { (l.say("Last test failed: ", "Última prueba fallida: ")) (at) ", " (test.failures.join("; ")) }
                     }
                 }
                 @if snapshot.rate_limited_targets.contains(&target.id) {
