@@ -92,6 +92,16 @@ fn check_changes(layout: &Layout<'_>, existing: &VirtualIp<'_>) -> Vec<Text> {
     notes
 }
 
+/// The settings that the web UI's forms have are named in words, because those forms have no options.
+fn setting(option: &str, value: &str) -> Text {
+    match option {
+        "service" => text!("the service {value}", "el servicio {value}"),
+        "gateway" => text!("the gateway {value}", "la puerta de enlace {value}"),
+        "prefer" => text!("the preference for {value}", "la preferencia por {value}"),
+        _ => format!("--{option} {}", word(value)).into(),
+    }
+}
+
 fn option_changes(layout: &Layout<'_>, before: &Request) -> Vec<Text> {
     let id = layout.id;
     // These two have other spellings than the stored ones.
@@ -103,10 +113,10 @@ fn option_changes(layout: &Layout<'_>, before: &Request) -> Vec<Text> {
         let mut words = Vec::new();
         for (name, values) in request.options() {
             if COMPARED.split_whitespace().any(|compared| compared == name) {
-                words.extend(values.iter().map(|value| format!("--{name} {}", word(&shown(value)))));
+                words.extend(values.iter().map(|value| setting(name, &shown(value))));
             }
         }
-        words.extend(request.is_fast.then(|| "--fast".to_string()));
+        words.extend(request.is_fast.then(|| Text::from("--fast")));
         words
     };
     let (before, after) = (given(before), given(&after));
@@ -114,8 +124,8 @@ fn option_changes(layout: &Layout<'_>, before: &Request) -> Vec<Text> {
     let removed = before.iter().filter(|option| !after.contains(option));
     let added = after.iter().filter(|option| !before.contains(option));
     removed
-        .map(|option| text!("Remove {option} ({id}).", "Quitar {option} ({id})."))
-        .chain(added.map(|option| text!("Add {option} ({id}).", "Añadir {option} ({id}).")))
+        .map(|option| text!("Remove {option} ({id}).", "Quitar {option:#} ({id})."))
+        .chain(added.map(|option| text!("Add {option} ({id}).", "Añadir {option:#} ({id}).")))
         .collect()
 }
 

@@ -122,8 +122,14 @@ impl Site {
     fn check_cluster(&mut self) -> Result<(), Error> {
         manage::require_no_maintenance(&self.cib)?;
         self.has_fencing = property::in_effect(&self.cib).is_on("fencing-enabled");
-        let protection = status::protection(&ClusterState::read(self.cib.clone(), &Settings::default()));
-        if self.has_fencing && protection.is_some_and(|found| found.verdict == Verdict::NoDevices) {
+
+        // The scheduler starts nothing without a device, even on a single node, whose protection has no verdict.
+        let cluster = ClusterState::read(self.cib.clone(), &Settings::default());
+        let lacks_devices = match status::protection(&cluster) {
+            Some(protection) => protection.verdict == Verdict::NoDevices,
+            None => !cluster.config.has_fence_device,
+        };
+        if self.has_fencing && lacks_devices {
             return Err(Error::failed(SiteReport::NoDevices));
         }
         Ok(())
