@@ -24,7 +24,7 @@ reports! {
 pub(super) type Options = BTreeMap<String, String>;
 
 /// Runs the agent's `validate-all` action, if it has one. A failure is an error if `enforce` is set, and otherwise a
-/// warning. An update is not judged if the agent already rejects the options `before` it.
+/// warning. An update does not fail if the agent already rejects the options `before` it.
 pub fn validate(
     env: &Env<'_>,
     metadata: &Metadata,
@@ -48,7 +48,7 @@ pub fn validate(
         let now = ask(after);
         (earlier.and_then(|earlier| earlier.join().ok()), now)
     });
-    if let Some(earlier) = earlier.filter(|earlier| !earlier.passed) {
+    if let Some(earlier) = earlier.filter(|earlier| !earlier.passed && !now.passed) {
         return Reports(vec![Report::warning(SelfValidationReport::AlreadyMisconfigured {
             result: earlier.output,
         })]);
