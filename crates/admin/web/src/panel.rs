@@ -5,6 +5,8 @@ mod fields;
 mod parameters;
 mod receipt;
 
+use std::net::IpAddr;
+
 use maud::{Html, html};
 use operations::{Operation, Preview};
 use snapshot::Snapshot;
@@ -200,6 +202,22 @@ impl Panel {
     /// What the action's own definition warns of in this cluster.
     pub fn caution_for(&self, running: Option<&Running>, language: Language) -> Option<String> {
         (self.action.caution?)(&self.values(running), language)
+    }
+
+    /// The address that the form gives to an agent which adds it to an interface.
+    pub fn address(&self, snapshot: &Snapshot) -> Option<IpAddr> {
+        let agent = self.agent_name(Some(snapshot))?;
+        let is_address = matches!(agent.rsplit(':').next(), Some("IPaddr" | "IPaddr2"));
+        self.form.text("o_ip").parse().ok().filter(|_| is_address)
+    }
+
+    /// Warns that [`Panel::address`] is the address of this node.
+    pub fn warn_of_node_address(&mut self, ip: IpAddr, node: &str, language: Language) {
+        self.caution = Some(say!(
+            language,
+            "{ip} is the address of the node {node}. When the resource stops or moves, that node loses the address and leaves the cluster. Choose an unused address.",
+            "{ip} es la dirección del nodo {node}. Cuando el recurso se detenga o se mueva, ese nodo perderá la dirección y saldrá del clúster. Elija una dirección libre."
+        ));
     }
 
     /// Begins the errors of an action with the failures that its resource has had since `begun_s`. The errors themselves
@@ -425,6 +443,11 @@ fn outdated(l: Language, reason: &Outdated) -> String {
             l,
             "The configuration was changed in the meantime by {by}. Nothing was applied. Review the current values and try again.",
             "La configuración ha sido modificada entretanto por {by}. No se ha aplicado nada. Revise los valores actuales e inténtelo de nuevo."
+        ),
+        Outdated::Request => say!(
+            l,
+            "The form has changed since the preview. Nothing was applied. Review the new preview.",
+            "El formulario ha cambiado desde la vista previa. No se ha aplicado nada. Revise la nueva vista previa."
         ),
         Outdated::Outcome => say!(
             l,

@@ -48,6 +48,13 @@ for (const [name, locale] of [["en", "en-US"], ["es", "es-ES"]]) {
 }
 judge();
 const { page, open } = await visitor(browser, "nodo1.example.com");
+// On a phone, each link of the navigation is high enough for a finger.
+const phone = await visitor(browser, "nodo1.example.com", { viewport: { width: 390, height: 844 } });
+await phone.open("/manage");
+for (const link of await phone.page.locator("header nav a").all()) {
+  const { height } = await link.boundingBox();
+  check(height >= 44, `a link of the navigation is ${height} px high`);
+}
 // By keyboard alone: from the address line to the content, and to an action.
 await open("/manage/resources");
 await page.keyboard.press("Tab");

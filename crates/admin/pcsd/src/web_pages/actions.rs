@@ -104,6 +104,12 @@ pub async fn prepare(
     panel.seen = now(shown, &panel);
     panel.caution = panel.caution_for(running(shown), language);
     form_data::load(shared, user, shown, &mut panel).await;
+    if let Some(snapshot) = snapshot(shown)
+        && let Some(ip) = panel.address(snapshot)
+        && let Some(node) = form_data::node_with_address(snapshot, ip).await
+    {
+        panel.warn_of_node_address(ip, &node, language);
+    }
 
     let command = command_of(shown, &panel);
     let reports = match &command {
@@ -306,8 +312,9 @@ impl ActionContext<'_> {
             }
         } else if panel.receipt == confirmed {
             return None;
-        } else if panel.receipt.as_ref().zip(confirmed).is_some_and(|(new, old)| new.has_same_request(&old)) {
-            panel.outdated = Some(Outdated::Outcome);
+        } else if let Some((new, old)) = panel.receipt.as_ref().zip(confirmed) {
+            panel.outdated =
+                Some(if new.has_same_request(&old) { Outdated::Outcome } else { Outdated::Request });
         }
         Some(panel)
     }

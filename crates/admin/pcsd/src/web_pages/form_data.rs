@@ -1,6 +1,8 @@
 //! Loads what a form offers and edits: agents, their parameters, and the current values.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::time::Duration;
 
 use admin::agent::Library;
 use admin::constraint::Editable;
@@ -21,6 +23,9 @@ use crate::state::AppState;
 use crate::web_pages::actions::{PREVIEW_TIMEOUT, running, snapshot};
 use crate::web_pages::live_state::Observed;
 use crate::worker::client::{self, Call};
+
+/// The user is waiting for the form, which does without a warning if the name service is slow.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub async fn load(shared: &AppState, user: &User, shown: &Observed, panel: &mut Panel) {
     let options = |parameters| Agent { parameters, ..Agent::default() };
@@ -79,6 +84,17 @@ async fn agent(
         return Err(outcome.reasons());
     }
     Ok((name, serde_json::from_value(outcome.result).map_err(|error| error.to_string())?))
+}
+
+/// The node that has this address in corosync.conf, literally or by name.
+pub async fn node_with_address(snapshot: &Snapshot, ip: IpAddr) -> Option<String> {
+    let nodes: Vec<_> =
+        snapshot.nodes.iter().map(|node| (node.name.clone(), node.addresses.clone())).collect();
+    let search = tokio::task::spawn_blocking(move || {
+        let is_ip = |host: &String| sys::names::address(host).is_ok_and(|found| found.contains(&ip));
+        nodes.into_iter().find(|(_, hosts)| hosts.iter().any(is_ip)).map(|(name, _)| name)
+    });
+    tokio::time::timeout(LOOKUP_TIMEOUT, search).await.ok()?.ok()?
 }
 
 fn operation_options(is_new: bool) -> Vec<Parameter> {

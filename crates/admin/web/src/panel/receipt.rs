@@ -24,6 +24,8 @@ pub struct Receipt {
 pub enum Outdated {
     /// The configuration of the action's object has changed.
     Object { by: String },
+    /// The user has changed a field since the preview.
+    Request,
     /// The action would have other effects or warnings now.
     Outcome,
 }

@@ -118,6 +118,8 @@ fn row(running: &Running, vip: &VirtualIp<'_>, node: &Node, view: &View, viewer:
                 // This node would lose the session and the result together with its configuration.
                 @if node.name != viewer.here {
                     (act_named(viewer, view, &VIP_NODE_REMOVE, &[(NODE, &node.name), (RESOURCE, id)], l.say("Remove", "Quitar")))
+                } @else if viewer.rights.permit(&VIP_NODE_REMOVE) {
+                    small { (l.say("Serves this page; remove it from another node.", "Sirve esta página; quítelo desde otro nodo.")) }
                 }
             }
         }
