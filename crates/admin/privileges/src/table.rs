@@ -90,7 +90,7 @@ pub static TABLE: &[Rule] = &[
         remote: "booth_get_config check_host check_sbd cluster_status cluster_status_plaintext
             get_avail_resource_agents get_cluster_properties_definition get_corosync_conf get_fence_agent_metadata
             get_quorum_info get_resource_agent_metadata get_sbd_config pacemaker_node_status
-            qdevice_net_get_ca_certificate relevo_doctor relevo_qnetd_clients status",
+            qdevice_net_get_ca_certificate relevo_doctor relevo_job relevo_qnetd_clients status",
         api: "alert.get_config_dto booth.get_config_and_authfile cib.element_description_get
             cib_options.operation_defaults_config cib_options.resource_defaults_config cluster.get_corosync_conf
             cluster.get_corosync_conf_struct cluster.get_host_daemons_info cluster.wait_for_pcmk_idle

@@ -49,6 +49,10 @@ function leave(address) {
   location.replace(address);
 }
 
+function logIn() {
+  leave(at === "/manage" ? "/login" : `/login?${new URLSearchParams({ next: at })}`);
+}
+
 function show(markup) {
   const fresh = document.createElement("div");
   fresh.id = "live";
@@ -77,7 +81,7 @@ function connect() {
     setTimeout(showAge, SILENCE_MS + 10);
     showAge();
   });
-  source.addEventListener("end", () => leave("/login"));
+  source.addEventListener("end", logIn);
   source.onerror = checkSession;
 }
 
@@ -85,7 +89,7 @@ function connect() {
 async function checkSession() {
   try {
     const answer = await fetch("/manage/session", { signal: AbortSignal.timeout(RECONNECT_MS) });
-    if (answer.status === 401) leave("/login");
+    if (answer.status === 401) logIn();
   } catch {
     // The page already shows that the node is not responding, and retries.
   }

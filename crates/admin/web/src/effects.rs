@@ -70,10 +70,10 @@ pub fn lost_page(l: Language, outlook: &Outlook, cib: &xml::Document, here: &str
     if outlook.scenario.lost.iter().any(|node| node == here) {
         let text = say!(
             l,
-            "{here} serves this page, so the page loses its connection and cannot show the result. Log in to another node to \
-             follow it.",
-            "{here} sirve esta página, así que la página perderá la conexión y no podrá mostrar el resultado. Inicie sesión \
-             en otro nodo para seguirlo."
+            "{here} serves this page, so the page loses its connection. To see the result, log in again at a virtual IP or at \
+             another node.",
+            "{here} sirve esta página, así que la página perderá la conexión. Para ver el resultado, vuelva a iniciar \
+             sesión en una IP virtual o en otro nodo."
         );
         return vec![Effect::new(text, true)];
     }
@@ -86,9 +86,9 @@ pub fn lost_page(l: Language, outlook: &Outlook, cib: &xml::Document, here: &str
         let text = say!(
             l,
             "If you reach this page through {ip}, your session ends when that address leaves {here}. The action goes on; log \
-             in again to see its result on the overview.",
+             in again to see its result.",
             "Si accede a esta página a través de {ip}, su sesión termina cuando esa dirección deje {here}. La acción \
-             continúa; vuelva a iniciar sesión para ver su resultado en el resumen."
+             continúa; vuelva a iniciar sesión para ver su resultado."
         );
         effects.push(Effect { address: Some(ip), ..Effect::new(text, false) });
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 /// Limits the memory that one form can take.
 const FIELDS_MAX: usize = 1_000;
 
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Form(BTreeMap<String, String>);
 
 impl Form {

@@ -107,17 +107,19 @@ fn outcome(flash: &Flash, view: &View, viewer: &Viewer) -> Html {
     let l = viewer.language;
     let tone = if flash.is_good { Tone::Good } else { Tone::Bad };
     html! {
-        div class={ "notice " (tone.class()) } role="status" tabindex="-1" {
-            div {
-                strong { (if flash.is_good { l.say("Done.", "Completado.") } else { l.say("Failed.", "Error.") }) } " "
-                code { (flash.command) }
-                @match flash.text.lines().count() {
-                    0 => {}
-                    1 if !flash.is_transcript => { br; (flash.text) }
-                    _ => details { summary { (l.say("Output", "Salida")) } pre { (flash.text) } },
+        @if !flash.command.is_empty() {
+            div class={ "notice " (tone.class()) } role="status" tabindex="-1" {
+                div {
+                    strong { (if flash.is_good { l.say("Done.", "Completado.") } else { l.say("Failed.", "Error.") }) } " "
+                    code { (flash.command) }
+                    @match flash.text.lines().count() {
+                        0 => {}
+                        1 if !flash.is_transcript => { br; (flash.text) }
+                        _ => details { summary { (l.say("Output", "Salida")) } pre { (flash.text) } },
+                    }
                 }
+                @if let Some((action, object)) = &flash.next { (act_on(viewer, view, action, object)) }
             }
-            @if let Some((action, object)) = &flash.next { (act_on(viewer, view, action, object)) }
         }
         @if !flash.warnings.is_empty() {
             div.notice.warn role="status" { div { @for text in &flash.warnings { (warning(l, text)) } } }
@@ -193,8 +195,8 @@ fn summary(l: Language, snapshot: &Snapshot) -> Html {
     }
 }
 
-/// The login form, with a note after a failed login.
-pub fn login(l: Language, note: &str) -> String {
+/// The login form, with a note on why it is shown. `next` is the view to show afterwards.
+pub fn login(l: Language, note: &str, next: &View) -> String {
     let page = html! {
         (DOCTYPE)
         html lang=(l.code()) {
@@ -205,6 +207,7 @@ pub fn login(l: Language, note: &str) -> String {
                     p.soft { (l.say("Log in as a member of the group haclient, such as ", "Inicie sesión como miembro del grupo haclient, por ejemplo ")) code { "hacluster" } "." }
                     @if !note.is_empty() { p.bad role="alert" { (note) } }
                     form method="post" action="/login" {
+                        input type="hidden" name="next" value=(next.address());
                         label { span { (l.say("User name", "Usuario")) } input name="username" autocomplete="username" autofocus required; }
                         label { span { (l.say("Password", "Contraseña")) } input name="password" type="password" autocomplete="current-password" required; }
                         button.a.p { (l.say("Log in", "Iniciar sesión")) }

@@ -37,12 +37,13 @@ pub use form::Form;
 pub use graph::prepare_graph;
 pub use job::{Job, Progress};
 pub use language::Language;
+use language::say;
 pub use layout::{Sheet, document, live, login, view_alone};
 pub use panel::{Agent, Panel, Parameter};
 pub use permits::{Draft, Permit};
 pub use revisions::{CONTROLLER, Diff, Reversal, Revision, Revisions};
-use snapshot::Snapshot;
 use snapshot::history::EventLog;
+use snapshot::{EventKind, Snapshot};
 pub use translate::{WebReport, form_wording, spanish_report};
 pub use view::{Filter, LIVE, View};
 use xml::Document;
@@ -201,6 +202,7 @@ impl OtherCluster {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Flash {
     pub is_good: bool,
+    /// Empty if there are only warnings.
     pub command: String,
     pub text: String,
     /// The text is the progress of a procedure, which is outdated once that has ended.
@@ -208,4 +210,35 @@ pub struct Flash {
     pub warnings: Vec<String>,
     /// The action that usually follows, and its object.
     pub next: Option<(&'static actions::Action, String)>,
+}
+
+impl Flash {
+    /// What is known of a node that has served the user's previous session, which began at `since_s`, if it has no result to
+    /// pass on. `None` if it has answered and was not fenced.
+    pub fn of_former_node(
+        l: Language,
+        snapshot: &Snapshot,
+        node: &str,
+        since_s: i64,
+        has_answered: bool,
+    ) -> Option<Flash> {
+        let mut events = snapshot.events.iter().filter(|event| event.node == node && event.at_s >= since_s);
+        let fencing = events.find(|event| matches!(event.what, EventKind::Fencing { .. }));
+        let text = match fencing.map(|event| phrases::event(l, event)) {
+            Some(fencing) => say!(
+                l,
+                "{node} served your previous session. {fencing}",
+                "{node} servía su sesión anterior. {fencing}"
+            ),
+            None if has_answered => return None,
+            None => say!(
+                l,
+                "{node} served your previous session, and cannot be asked for the result of an action that you may have applied \
+                 there. The history shows what the cluster has done.",
+                "{node} servía su sesión anterior, y no se le puede pedir el resultado de una acción que usted haya aplicado allí. \
+                 El historial muestra lo que ha hecho el clúster."
+            ),
+        };
+        Some(Flash { warnings: vec![text], ..Flash::default() })
+    }
 }

@@ -238,6 +238,17 @@ impl View {
         self.with(&[])
     }
 
+    /// The URL of the login form, which then leads to this view.
+    pub fn after_login(&self) -> String {
+        if *self == View::Overview {
+            return "/login".into();
+        }
+        format!(
+            "/login?{}",
+            form_urlencoded::Serializer::new(String::new()).append_pair("next", &self.address()).finish()
+        )
+    }
+
     /// The URL with additional query parameters.
     pub fn with(&self, more: &[(&str, &str)]) -> String {
         let query = form_urlencoded::Serializer::new(String::new())

@@ -14,6 +14,7 @@ fn remote_calls() -> Vec<&'static str> {
     let names = patterns.flat_map(|pattern| pattern.split(" | \"")).filter_map(|name| name.split('"').next());
     let constants = [
         crate::node::logs::CALL,
+        crate::web_pages::handover::CALL,
         procedures::maintenance::inquiry::CALL,
         procedures::protect::survey::CALL,
         admin::host::network::CALL,

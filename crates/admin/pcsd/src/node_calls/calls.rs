@@ -28,6 +28,8 @@ use crate::node_calls::{add_ons, status};
 use crate::pcs_web_ui::legacy;
 use crate::peers::forward::Reply;
 use crate::peers::{convergence, forward, overview};
+use crate::web_pages::handover;
+use crate::web_pages::jobs::Jobs;
 use crate::worker::client;
 use crate::worker::client::{Call, End};
 use crate::worker::protocol::Message;
@@ -54,6 +56,8 @@ pub struct CallContext<'a> {
     pub user: &'a User,
     /// `None` if the call has not come through the HTTPS server.
     pub tls: Option<&'a TlsConfig>,
+    /// The same.
+    pub jobs: Option<&'a Jobs>,
 }
 
 /// Answers a call if the user has its privileges; `None` if there is no such call.
@@ -138,6 +142,7 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
         "relevo_doctor" => Answer::ok(programs::run("doctor", &["--json"], SHORT).await.stdout),
         network::CALL => host_network(form).await,
         inquiry::CALL => maintenance(form, context).await,
+        handover::CALL => handover::answer(context.jobs, context.user, form).await,
         logs::CALL => log(form, context.user).await,
         "get_sw_versions" => Answer::ok(software().to_string()),
         "capabilities" => Answer::ok(capabilities()),

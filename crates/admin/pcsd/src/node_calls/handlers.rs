@@ -109,8 +109,12 @@ async fn answer(
     let (shared, user, name) = (shared.clone(), user.clone(), name.to_string());
     // The call runs to its end even if the client disconnects.
     let work = tokio::spawn(async move {
-        let context =
-            calls::CallContext { directory: &shared.directory, user: &user, tls: Some(&shared.tls) };
+        let context = calls::CallContext {
+            directory: &shared.directory,
+            user: &user,
+            tls: Some(&shared.tls),
+            jobs: Some(&shared.jobs),
+        };
         calls::call(&name, &form, &context).await
     });
     match work.await {

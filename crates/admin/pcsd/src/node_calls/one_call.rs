@@ -40,7 +40,7 @@ fn answer() -> std::io::Result<Answer> {
         return valid.map_or_else(|| tokens.create(SUPERUSER), Ok).map(Answer::ok);
     }
 
-    let context = CallContext { directory: &directory, user: &user, tls: None };
+    let context = CallContext { directory: &directory, user: &user, tls: None, jobs: None };
     let form = request.fields.into_iter().collect();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let found = runtime.block_on(calls::call(&request.name, &form, &context));

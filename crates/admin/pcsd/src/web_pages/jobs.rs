@@ -10,6 +10,7 @@ use web::actions::Command;
 use web::{Job, Panel, View};
 
 use crate::auth::user::User;
+use crate::web_pages::handover::Handover;
 use crate::worker::client::Outcome;
 use crate::worker::protocol::Message;
 
@@ -150,6 +151,34 @@ impl Jobs {
         Some(ended)
     }
 
+    /// This user's latest job since `since_s` whose result has not been seen.
+    pub fn latest_unseen(&self, owner: &User, since_s: i64) -> Option<String> {
+        let table = self.table();
+        let is_unseen =
+            |kept: &&Kept| !kept.is_seen && kept.owner == owner.name && kept.job.begun_s >= since_s;
+        table.iter().rfind(is_unseen).map(|kept| kept.job.id.clone())
+    }
+
+    pub fn has(&self, id: &str) -> bool {
+        self.table().iter().any(|kept| kept.job.id == id)
+    }
+
+    /// A job of this user for another node. Its result then counts as seen here.
+    pub fn hand_over(&self, owner: &User, id: &str) -> Option<Handover> {
+        let outcome = self.ended(owner, id).map(|ended| ended.outcome);
+        let table = self.table();
+        let kept = table.iter().find(|kept| kept.job.id == id && kept.owner == owner.name)?;
+        Some(Handover {
+            id: id.into(),
+            action: kept.panel.action.name.into(),
+            form: kept.panel.form.clone(),
+            back: kept.view.address(),
+            command: kept.job.command.clone(),
+            begun_s: kept.job.begun_s,
+            outcome,
+        })
+    }
+
     /// This user's jobs of at least this age whose results have not been seen.
     pub fn of(&self, owner: &User, age: Duration) -> Arc<[Job]> {
         let table = self.table();
@@ -209,6 +238,21 @@ mod tests {
         assert!(!ended.panel.form.has("password"), "nobody needs it any more");
         assert!(jobs.of(&ana, Duration::ZERO).is_empty() && jobs.same(&ana, &command()).is_none());
         assert!(jobs.ended(&ana, "1").is_some(), "a reload shows it again");
+    }
+
+    #[test]
+    fn a_result_is_handed_over_once_and_only_to_its_owner() {
+        let (jobs, ana, eva) = (Jobs::default(), user("ana"), user("eva"));
+        begun(&jobs, &ana, "1").unwrap();
+        assert_eq!(jobs.latest_unseen(&ana, 1), None, "it belongs to an earlier session");
+        assert!(jobs.latest_unseen(&eva, 0).is_none() && jobs.hand_over(&eva, "1").is_none());
+        assert!(jobs.hand_over(&ana, "1").unwrap().outcome.is_none());
+
+        jobs.end("1", outcome(End::Fail));
+        assert_eq!(jobs.latest_unseen(&ana, 0).as_deref(), Some("1"));
+        let handed = jobs.hand_over(&ana, "1").unwrap();
+        assert!(handed.outcome.is_some_and(|it| it.end == End::Fail) && !handed.form.has("password"));
+        assert_eq!(jobs.latest_unseen(&ana, 0), None);
     }
 
     #[test]

@@ -5,6 +5,7 @@ pub mod cluster_list;
 pub mod context;
 pub mod details;
 mod form_data;
+pub mod handover;
 pub mod history;
 pub mod jobs;
 pub mod live_state;

@@ -1,5 +1,6 @@
 //! The handlers for login, the views, and the event stream that keeps them up to date.
 
+use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
@@ -8,7 +9,7 @@ use axum::Json;
 use axum::extract::{Extension, Path, RawQuery, Request, State};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::sse::{Event, Sse};
-use axum::response::{Html, IntoResponse, Redirect, Response};
+use axum::response::{AppendHeaders, Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -26,6 +27,7 @@ use crate::node_calls::status;
 use crate::pcs_web_ui::assets;
 use crate::state::{App, AppState};
 use crate::web_pages::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer, viewer_of};
+use crate::web_pages::handover::{self, Origin, Remainder};
 use crate::web_pages::live_state::{Latest, Observed};
 use crate::web_pages::{actions, details, form_data, permits};
 
@@ -76,10 +78,13 @@ async fn show(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Response {
-    let Some(user) = user_of(&shared, &headers).await else { return Redirect::to("/login").into_response() };
-    peer.set_authenticated(&user.name);
     let query = Form::parse(&query.unwrap_or_default());
-    let Some(view) = View::parse(&path, &query) else { return Redirect::to("/manage").into_response() };
+    let view = View::parse(&path, &query);
+    let Some(user) = user_of(&shared, &headers).await else {
+        return Redirect::to(&view.unwrap_or_default().after_login()).into_response();
+    };
+    peer.set_authenticated(&user.name);
+    let Some(view) = view else { return Redirect::to("/manage").into_response() };
     if let Some(language) = Language::from_code(query.text("lang")).filter(|_| query.has("lang")) {
         let cookie =
             format!("{LANGUAGE_COOKIE}={}; Path=/; Secure; SameSite=Lax; Max-Age=31536000", language.code());
@@ -118,15 +123,29 @@ async fn fetch_remote_state(shared: &AppState, user: &User, view: &View) {
     }
 }
 
-async fn ask_to_log_in(headers: HeaderMap) -> Html<String> {
-    Html(web::login(language(&headers), ""))
+async fn ask_to_log_in(State(shared): App, RawQuery(query): RawQuery, headers: HeaderMap) -> Html<String> {
+    let l = language(&headers);
+    // Only a view is accepted, so that a link cannot lead to another site.
+    let next = View::at(Form::parse(&query.unwrap_or_default()).text("next")).unwrap_or_default();
+
+    let has_ended = Origin::of(&headers).is_some() && watcher(&shared, &headers).await.is_none();
+    let note = l.say(
+        "Your session has ended, for example because another node now serves this address. If you have just applied an action, \
+         log in to see its result.",
+        "Su sesión ha terminado, por ejemplo porque ahora otro nodo sirve esta dirección. Si acaba de aplicar una acción, inicie \
+         sesión para ver su resultado.",
+    );
+    Html(web::login(l, if has_ended { note } else { "" }, &next))
 }
 
 /// Why a login is refused, in English and Spanish.
 type Refusal = (StatusCode, &'static str, &'static str);
 
-/// Checks name and password, opens a session, and returns its cookie.
-async fn open_session(shared: &AppState, peer: &Peer, request: Request) -> Result<String, Refusal> {
+async fn read_login(
+    shared: &AppState,
+    peer: &Peer,
+    request: Request,
+) -> Result<HashMap<String, String>, Refusal> {
     if is_cross_site(request.headers()) {
         return Err((
             refuse(shared, peer, StatusCode::FORBIDDEN),
@@ -136,7 +155,15 @@ async fn open_session(shared: &AppState, peer: &Peer, request: Request) -> Resul
     }
     let unreadable =
         |code| (refuse(shared, peer, code), "The form cannot be read.", "No se puede leer el formulario.");
-    let form = login_form(request.into_body()).await.map_err(unreadable)?;
+    login_form(request.into_body()).await.map_err(unreadable)
+}
+
+/// Checks name and password, opens a session, and returns its secret.
+async fn open_session(
+    shared: &AppState,
+    peer: &Peer,
+    form: &HashMap<String, String>,
+) -> Result<(User, String), Refusal> {
     let text = |name: &str| form.get(name).map_or("", String::as_str);
     let Some(user) = log_in(shared, peer, text("username"), text("password")).await else {
         return Err((
@@ -160,15 +187,40 @@ async fn open_session(shared: &AppState, peer: &Peer, request: Request) -> Resul
             "No se puede crear la sesión: no hay números aleatorios disponibles.",
         )
     })?;
-    Ok(format!("{SESSION_COOKIE}={secret}; Path=/; Secure; HttpOnly; SameSite=Lax"))
+    Ok((user, secret))
+}
+
+fn session_cookie(secret: &str) -> String {
+    format!("{SESSION_COOKIE}={secret}; Path=/; Secure; HttpOnly; SameSite=Lax")
 }
 
 async fn post_login(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
-    let l = language(request.headers());
-    match open_session(&shared, &peer, request).await {
-        Ok(cookie) => ([(header::SET_COOKIE, cookie)], Redirect::to("/manage")).into_response(),
-        Err((code, english, spanish)) => (code, Html(web::login(l, l.say(english, spanish)))).into_response(),
+    let (l, former) = (language(request.headers()), Origin::of(request.headers()));
+    let refused = |(code, english, spanish): Refusal, next: &View| {
+        (code, Html(web::login(l, l.say(english, spanish), next))).into_response()
+    };
+    let form = match read_login(&shared, &peer, request).await {
+        Ok(form) => form,
+        Err(refusal) => return refused(refusal, &View::Overview),
+    };
+    let mut next = form.get("next").and_then(|address| View::at(address)).unwrap_or_default();
+    let (user, secret) = match open_session(&shared, &peer, &form).await {
+        Ok(session) => session,
+        Err(refusal) => return refused(refusal, &next),
+    };
+
+    let shown = shown(&shared, &user).await;
+    let origin = Origin { node: shown.here.clone(), since_s: sys::clock::now_s() };
+    if let Some(former) = former {
+        match handover::collect(&shared, &user, &shown, former, l).await {
+            Remainder::Job(id) => next = View::Job(id),
+            Remainder::Notice(flash) => shared.sessions.set_flash(&secret, flash),
+            Remainder::Nothing => {}
+        }
     }
+
+    let cookies = [session_cookie(&secret), origin.cookie()].map(|cookie| (header::SET_COOKIE, cookie));
+    (AppendHeaders(cookies), Redirect::to(&next.address())).into_response()
 }
 
 /// The login of pcs-web-ui, which expects no HTML.
@@ -177,8 +229,9 @@ async fn post_login_of_script(
     Extension(peer): Extension<Peer>,
     request: Request,
 ) -> Response {
-    match open_session(&shared, &peer, request).await {
-        Ok(cookie) => [(header::SET_COOKIE, cookie)].into_response(),
+    let session = async { open_session(&shared, &peer, &read_login(&shared, &peer, request).await?).await };
+    match session.await {
+        Ok((_, secret)) => [(header::SET_COOKIE, session_cookie(&secret))].into_response(),
         Err((code, text, _)) => (code, text).into_response(),
     }
 }
@@ -191,7 +244,8 @@ fn close(shared: &AppState, headers: &HeaderMap) {
 
 async fn log_out(State(shared): App, headers: HeaderMap) -> Response {
     close(&shared, &headers);
-    Redirect::to("/login").into_response()
+    let forgotten = format!("{}=; Path=/; Secure; Max-Age=0", handover::COOKIE);
+    ([(header::SET_COOKIE, forgotten)], Redirect::to("/login")).into_response()
 }
 
 async fn log_out_of_script(State(shared): App, headers: HeaderMap) -> &'static str {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use admin::{Code, Force};
 use operations::Operation;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 
@@ -44,7 +45,7 @@ impl Call {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum End {
     Success,
     /// The reports give the reasons.
@@ -54,7 +55,7 @@ pub enum End {
     TimedOut(Duration),
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Outcome {
     pub end: End,
     pub reports: Vec<Message>,
