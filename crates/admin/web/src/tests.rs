@@ -632,7 +632,7 @@ fn nothing_on_an_unclean_node_is_shown_as_started() {
             assert!(!page.contains(wrong), "{path}: {wrong}: {page}");
         }
     }
-    assert!(page("").contains("0 of 1 started"));
+    assert!(page("").contains("1 of 1 in an unknown state"));
 }
 
 #[test]
