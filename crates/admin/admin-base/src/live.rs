@@ -6,16 +6,13 @@ use corosync_client::{Cpg, CpgEvent, Guarantee};
 use pacemaker_client::{Cib, Controller, Error, Place};
 use xml::Document;
 
-use crate::store::{CLIENT, Purpose, Store, StoreError};
+use crate::store::{CLIENT, Store, StoreError};
 
 /// Connects on first use.
 #[derive(Debug)]
 pub struct LiveStore {
     cib: Option<Cib>,
     client: &'static str,
-    purpose: Option<Purpose>,
-    /// Pacemaker may have restarted since the connection was last used.
-    may_be_closed: bool,
 }
 
 impl Default for LiveStore {
@@ -71,7 +68,7 @@ impl Echo {
 impl LiveStore {
     /// A store whose changes are attributed to this program in `update-client` and in the event log.
     pub fn for_client(client: &'static str) -> LiveStore {
-        LiveStore { cib: None, client, purpose: None, may_be_closed: false }
+        LiveStore { cib: None, client }
     }
 
     /// A Relevo DC is busy as soon as a change arrives. An upstream DC learns of it later, from another process.
@@ -83,17 +80,9 @@ impl LiveStore {
     }
 
     fn cib(&mut self) -> Result<&mut Cib, Error> {
-        // A connection that still works is kept, because the history recognizes the changes of one command by it.
-        if std::mem::take(&mut self.may_be_closed) {
-            self.cib.take_if(|cib| cib.query(Some("crm_config"), 0).is_err());
-        }
-
         match self.cib {
             Some(ref mut cib) => Ok(cib),
-            None => {
-                let name = format!("{}{}", self.client, self.purpose.map_or("", Purpose::suffix));
-                Ok(self.cib.insert(Cib::open(&name, &Place::Live)?))
-            }
+            None => Ok(self.cib.insert(Cib::open(self.client, &Place::Live)?)),
         }
     }
 }
@@ -107,12 +96,6 @@ fn unreadable(error: Error) -> StoreError {
 
 impl Store for LiveStore {
     fn expect_restart(&mut self) {
-        self.may_be_closed = true;
-    }
-
-    fn set_purpose(&mut self, purpose: Purpose) {
-        // A connection gets its name when it is opened.
-        self.purpose = Some(purpose);
         self.cib = None;
     }
 

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+pub use pacemaker_client::command::Purpose;
 use pacemaker_client::{Cib, Place};
 
 use xml::Document;
@@ -55,41 +56,10 @@ impl Kind for StoreError {
     }
 }
 
-/// What the configuration history cannot tell from a change itself. It is recorded as the end of the client's name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Purpose {
-    Undo,
-    Restore,
-    /// The command has first changed the cluster's nodes, which the controller records in its own name.
-    AfterNodeChange,
-    /// The command goes on to remove a node.
-    BeforeNodeRemoval,
-}
-
-impl Purpose {
-    /// These words are stored in checkpoints and in the event log, so they must not change.
-    pub fn suffix(self) -> &'static str {
-        match self {
-            Purpose::Undo => " undo",
-            Purpose::Restore => " restore",
-            Purpose::AfterNodeChange => " node-change",
-            Purpose::BeforeNodeRemoval => " node-removal",
-        }
-    }
-
-    pub fn of_client(name: &str) -> Option<Purpose> {
-        let all = [Purpose::Undo, Purpose::Restore, Purpose::AfterNodeChange, Purpose::BeforeNodeRemoval];
-        all.into_iter().find(|purpose| name.ends_with(purpose.suffix()))
-    }
-}
-
 /// A place that holds a CIB.
 pub trait Store {
     /// Pacemaker may restart before the next use, which then opens a new connection.
     fn expect_restart(&mut self) {}
-
-    /// Records a purpose with the following changes. A command calls this before its first change.
-    fn set_purpose(&mut self, _purpose: Purpose) {}
 
     /// The whole CIB.
     ///
@@ -131,10 +101,6 @@ pub trait Store {
 impl<S: Store + ?Sized> Store for &mut S {
     fn expect_restart(&mut self) {
         (**self).expect_restart();
-    }
-
-    fn set_purpose(&mut self, purpose: Purpose) {
-        (**self).set_purpose(purpose);
     }
 
     fn load(&mut self) -> Result<Document, StoreError> {

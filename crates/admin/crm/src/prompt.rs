@@ -176,6 +176,7 @@ pub(crate) fn run(shell: &mut Shell) -> Result<i32, Error> {
         let read = EDITOR.with_borrow_mut(|editor| editor.as_mut().map(|editor| read_command(editor, shell)));
         match read.unwrap_or(Err(ReadlineError::Eof)) {
             Ok(text) => {
+                pacemaker_client::command::begin();
                 let guard = shell.has_pending_changes().then(|| SignalFd::new(&[Signal::SIGINT as i32]));
                 let _guard = guard.and_then(Result::ok).map(InterruptGuard);
                 if let Err(failure) = shell.run_input(&mut Input::Text(Cursor::new(text))) {

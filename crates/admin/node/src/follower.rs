@@ -192,6 +192,7 @@ impl Follower {
 
     /// Makes the cluster adopt the file again if that is in force, but a command has changed what it defines.
     fn note_alterations(&self) -> Result<(), admin::Error> {
+        pacemaker_client::command::begin();
         let (paths, mut store, mut logger) =
             (Paths::default(), LiveStore::for_client(CLIENT), Logger::default());
         // Pacemaker is yet to start.
@@ -433,6 +434,7 @@ impl Follower {
             return Ok(());
         }
 
+        pacemaker_client::command::begin();
         let (paths, mut store, mut logger) =
             (Paths::default(), LiveStore::for_client(CLIENT), Logger::default());
         let Err(error) = self.definition.adopt(&mut Env::new(&paths, &mut store, &mut logger), &inspections)

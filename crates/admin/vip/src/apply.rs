@@ -6,7 +6,6 @@ use admin::cluster::{self, ConfigUpdate, Setup, Startup, Target, conf};
 use admin::dry_run::{self, Forecast};
 use admin::procedure::{self, ProcedureReport, attempt, without};
 use admin::resource::{self, Delete, State};
-use admin::store::Purpose;
 use admin::{Env, Error, Force, ForceFlag, Report, Severity, host, property, reports};
 use cib_model::resource::Resource;
 use cib_model::vip::{self, CheckResult, Level, Part};
@@ -69,13 +68,6 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan, detail: Detail) -> Result<(), Error
 
     let count = plan.steps.iter().take_while(|step| matches!(step, Step::ChangeNodes(_))).count();
     let (of_nodes, others) = plan.steps.split_at(count);
-    let changes_members = |step: &Step| matches!(step, Step::ChangeNodes(change) if change.changes_members());
-    if of_nodes.iter().any(changes_members) {
-        env.store.set_purpose(Purpose::AfterNodeChange);
-    } else if others.iter().any(changes_members) {
-        env.store.set_purpose(Purpose::BeforeNodeRemoval);
-    }
-
     change_nodes(env, of_nodes, detail)?;
     if let Err(error) = configure(env, others, detail) {
         if !of_nodes.is_empty() {

@@ -1,5 +1,6 @@
 //! Versions of the configuration, and the differences between them, without secrets.
 
+use admin::store::Purpose;
 use base::diff;
 use base::iso8601::Zone;
 use cib_model::nodes;
@@ -35,10 +36,9 @@ pub struct Revision {
     pub user: String,
     pub client: String,
     pub node: String,
-    /// The name of the checkpoint before its last command, and the changes since then as the event log stores them.
+    /// The name of the checkpoint before its last command, and the changes of that command as the event log stores them.
     pub previous: Option<(String, Vec<String>)>,
-    /// Its last command has added or removed a cluster node, which no restore can undo.
-    pub changes_members: bool,
+    pub purpose: Option<Purpose>,
 }
 
 impl Revision {
@@ -58,8 +58,7 @@ impl Revision {
             client: text("update-client"),
             node: text("update-origin"),
             previous: previous.map(|(name, old)| (name.into(), changes(old, cib, secrets))),
-            changes_members: previous
-                .is_some_and(|(_, old)| !admin::checkpoint::changed_members(old, cib).is_empty()),
+            purpose: None,
         }
     }
 }
@@ -223,20 +222,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_of_the_members_differs_from_a_change_of_their_attributes() {
+    fn a_change_of_the_members_names_them() {
         let cib = |nodes: &str| {
             Document::parse(&format!("<cib><configuration><nodes>{nodes}</nodes></configuration></cib>"))
                 .unwrap()
         };
         let old = cib("<node id='1' uname='n1'/>");
-        let changes_members = |nodes| {
-            Revision::new("2", &cib(nodes), None, Some(("1", &old)), &Secrets::default()).changes_members
-        };
         let replaced = cib("<node id='2' uname='n2'/>");
         assert_eq!(changes(&old, &replaced, &Secrets::default()), ["node n1 removed", "node n2 created"]);
-        assert!(changes_members(""));
-        assert!(changes_members("<node id='1' uname='n1'/><node id='2' uname='n2'/>"));
-        assert!(!changes_members("<node id='1' uname='n1'><instance_attributes id='a'/></node>"));
     }
 
     #[test]

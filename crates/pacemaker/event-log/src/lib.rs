@@ -182,9 +182,12 @@ pub enum Event {
         node: String,
         /// In the stored form of [`Change`].
         changes: Vec<String>,
-        /// The client's connection to the CIB, which the changes of one command share. Release 0.4.0 did not record it.
+        /// The client's connection to the CIB. Release 0.4.0 did not record it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         connection: Option<String>,
+        /// The command, in the notation of its request. Upstream's programs and release 0.5.0 name none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        command: Option<String>,
     },
     /// An event of a later version.
     #[serde(other)]
@@ -341,7 +344,7 @@ mod tests {
     fn entries_round_trip_and_invalid_lines_are_skipped() {
         let changes = vec!["stonith-enabled=false".to_string()];
         let (user, client, node) = ("root".into(), "cibadmin".into(), "n1".into());
-        let event = Event::Changed { user, client, node, changes, connection: Some("c1".into()) };
+        let event = Event::Changed { user, client, node, changes, connection: Some("c1".into()), command: Some("2a".into()) };
         let entry = Entry { at_ms: 17, event, is_late: false, id: None };
         let line = entry.to_line();
         assert!(line.starts_with("{\"at_ms\":17,\"event\":\"changed\""), "{line}");

@@ -7,7 +7,7 @@ use std::time::Duration;
 use base::CibError;
 use cib::Operation;
 use cib::options::SYNC_CALL;
-use pacemaker_wire::own::cib::WARNING;
+use pacemaker_wire::own::cib::{COMMAND, WARNING};
 use xml::{Document, Element};
 
 use crate::connection::Connection;
@@ -303,6 +303,9 @@ impl LiveCib {
         }
         if !self.acts_for.is_empty() {
             message.set_attr(root, "cib_user", &self.acts_for);
+        }
+        if operation != Operation::Query.name() {
+            COMMAND.write(&mut message, &crate::command::current());
         }
         message.set_attr(root, "cib_callid", &call_id);
         message.set_attr(root, "cib_callopt", &(options | SYNC_CALL).to_string());

@@ -6,6 +6,7 @@
 
 mod attributes;
 mod cib;
+pub mod command;
 mod connection;
 mod controller;
 mod discarded;

@@ -1,74 +1,64 @@
 //! The configuration history, as one step for each command.
 //!
-//! Pacemaker keeps a checkpoint for each write, and a command such as `relevo vip remove` writes several times. The states
-//! between those writes are incomplete, so the history omits them. The event log tells which writes belong together.
+//! Pacemaker keeps a checkpoint for each write, and a command such as `relevo vip remove` writes several times. Each write names
+//! its command, and the event log records that. The states between the writes of a command are incomplete, so the history omits
+//! them.
 
-use std::collections::{BTreeMap, HashMap};
-use std::ops::Range;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use admin::store::Purpose;
-use admin::{Paths, checkpoint};
+use admin::{Error, Paths, checkpoint};
 use event_log::{Entry, Event, Formatter};
+use pacemaker_client::command::{self, Purpose, Value};
 use web::{Diff, LIVE, Revision, Revisions};
 use xml::Document;
 
 use crate::node::local;
 
-/// The longest pause between two writes of one command. An interactive shell keeps its connection for longer.
-const COMMAND_PAUSE_MAX_S: i64 = 600;
-/// The same for writes whose connection is unknown, which are grouped by their author alone.
-const GUESSED_PAUSE_MAX_S: i64 = 10;
-
-/// Who has written the CIB.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-struct Writer {
-    user: String,
-    client: String,
-    node: String,
-    connection: Option<String>,
+/// What the writes of one command have in common.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Name<'a> {
+    /// The client chooses the id, so it counts only together with the user.
+    Command { user: &'a str, id: u64 },
+    /// The client has named no command.
+    Connection(&'a str),
 }
 
-#[derive(Debug, Clone)]
-struct Write {
-    writer: Writer,
-    at_s: i64,
-}
-
-impl Write {
-    fn is_by_controller(&self) -> bool {
-        self.writer.client == web::CONTROLLER
-    }
-
-    fn has_purpose(&self, purpose: Purpose) -> bool {
-        Purpose::of_client(&self.writer.client) == Some(purpose)
-    }
-
-    /// Whether `next`, the write right after this one, belongs to the same change of the cluster's nodes. The controller
-    /// records such a change, whichever command has asked for it.
-    fn shares_node_change(&self, next: &Write) -> bool {
-        let pause_s = (next.at_s - self.at_s).abs();
-        match (self.is_by_controller(), next.is_by_controller()) {
-            (true, true) => pause_s <= GUESSED_PAUSE_MAX_S,
-            (true, false) => pause_s <= COMMAND_PAUSE_MAX_S && next.has_purpose(Purpose::AfterNodeChange),
-            (false, true) => pause_s <= COMMAND_PAUSE_MAX_S && self.has_purpose(Purpose::BeforeNodeRemoval),
-            (false, false) => false,
-        }
-    }
+/// A write, as the event log has it.
+#[derive(Debug, Clone, Copy)]
+struct Write<'a> {
+    client: &'a str,
+    name: Name<'a>,
+    purpose: Option<Purpose>,
 }
 
 /// A checkpoint or the current configuration.
 struct Version {
     name: String,
     at_s: Option<i64>,
-    /// Its epoch and its last write; `None` if it is damaged.
-    stamp: Option<(u64, Write)>,
+    /// `None` if it is damaged.
+    epoch: Option<u64>,
+    /// The program that has made its last write.
+    client: String,
+    /// The other checkpoints with the same epoch. The file is also written without a change, when a node joins.
+    aliases: Vec<String>,
 }
 
-impl Version {
-    fn epoch(&self) -> Option<u64> {
-        self.stamp.as_ref().map(|(epoch, _)| *epoch)
+/// One row of the history.
+#[derive(Default)]
+struct Command<'a> {
+    /// Several if this node has no checkpoint between them.
+    names: BTreeSet<Name<'a>>,
+    /// The indexes of the versions that it has written, newest first. Never empty.
+    written: Vec<usize>,
+    purpose: Option<Purpose>,
+}
+
+impl Command<'_> {
+    /// The index of the version before its first write.
+    fn start(&self) -> usize {
+        self.written.last().map_or(0, |first| first + 1)
     }
 }
 
@@ -77,146 +67,184 @@ pub struct History<'a> {
     live: &'a Arc<Document>,
     /// Newest first.
     versions: Vec<Version>,
-    /// The epochs at which a command had made some of its writes, but not all.
-    halfway: Vec<Range<u64>>,
+    /// By their last writes, newest first.
+    commands: Vec<Command<'a>>,
     formatter: Formatter,
 }
 
 impl<'a> History<'a> {
     /// `log` is the event log, oldest first.
-    pub fn read(paths: &'a Paths, live: &'a Arc<Document>, log: &[Entry]) -> Result<History<'a>, String> {
-        let mut versions = Vec::new();
+    pub fn read(paths: &'a Paths, live: &'a Arc<Document>, log: &'a [Entry]) -> Result<History<'a>, String> {
+        let mut versions: Vec<Version> = Vec::new();
         for (name, written_s) in files(paths)? {
             let cib = document(paths, live, &name).ok();
+            let stamp = |name| cib.as_deref().and_then(|cib| cib.attr(cib.root(), name));
+            let epoch = stamp("epoch").and_then(|text| text.parse().ok());
+            if let Some(newer) = versions.last_mut().filter(|it| epoch.is_some() && it.epoch == epoch) {
+                newer.aliases.push(name);
+                continue;
+            }
+
             let at_s = cib.as_deref().and_then(changed_s).or(written_s);
-            let stamp = cib.and_then(|cib| stamp(&cib, at_s?));
-            versions.push(Version { name, at_s, stamp });
+            let client = stamp("update-client").unwrap_or_default().to_string();
+            versions.push(Version { name, at_s, epoch, client, aliases: Vec::new() });
         }
 
-        let mut writes: BTreeMap<u64, Write> = versions.iter().filter_map(|it| it.stamp.clone()).collect();
-        writes.extend(log.iter().filter_map(logged_write));
-        // Greater epochs are those of an earlier cluster on this host.
-        if let Some(current) = versions.first().and_then(Version::epoch) {
-            writes.retain(|epoch, _| *epoch <= current);
+        let commands = commands(&versions, &log.iter().filter_map(logged_write).collect());
+        Ok(History { paths, live, versions, commands, formatter: Formatter::for_log(log) })
+    }
+
+    fn index_of(&self, checkpoint: &str) -> Option<usize> {
+        let is_meant = |it: &Version| it.name == checkpoint || it.aliases.iter().any(|name| name == checkpoint);
+        self.versions.iter().position(is_meant)
+    }
+
+    fn version(&self, index: usize) -> Option<Arc<Document>> {
+        document(self.paths, self.live, &self.versions.get(index)?.name).ok()
+    }
+
+    /// The configuration after the last of these writes, preceded by the same without any of them. Other commands may have
+    /// written in between; their changes are in both.
+    ///
+    /// `None` if a checkpoint is missing or damaged, and an error if another command has changed the same object.
+    fn difference(&self, written: &[usize]) -> Option<Result<(Document, Arc<Document>), Error>> {
+        let mut runs = written.chunk_by(|newer, older| newer + 1 == *older);
+        let ends = |run: &[usize]| self.version(run.last()? + 1).zip(self.version(*run.first()?));
+
+        let (before, after) = ends(runs.next()?)?;
+        let mut without = Arc::unwrap_or_clone(before);
+        for run in runs {
+            let (before, after) = ends(run)?;
+            match procedures::undo::reverted(&before, &after, &without) {
+                Ok(reverted) => without = reverted,
+                Err(conflict) => return Some(Err(conflict)),
+            }
         }
-        Ok(History { paths, live, versions, halfway: halfway(&writes), formatter: Formatter::for_log(log) })
+        Some(Ok((without, after)))
     }
 
-    fn is_halfway(&self, version: &Version) -> bool {
-        version.epoch().is_some_and(|epoch| self.halfway.iter().any(|epochs| epochs.contains(&epoch)))
-    }
-
-    /// The versions between commands, newest first. The file is also written without a change, when a node joins.
-    fn complete(&self) -> Vec<&Version> {
-        let mut found: Vec<_> = self.versions.iter().filter(|it| !self.is_halfway(it)).collect();
-        found.dedup_by(|older, newer| older.epoch().is_some() && older.epoch() == newer.epoch());
-        found
-    }
-
-    /// The step that leads to each of these versions from the next. A damaged checkpoint is listed without details.
-    fn steps(&self, versions: &[&Version], count: usize) -> Vec<Revision> {
+    /// The rows of these commands, for their writes that are newer than the version at `limit`. A damaged checkpoint is listed without
+    /// details.
+    fn revisions<'c>(&self, commands: impl Iterator<Item = &'c Command<'c>>, limit: usize) -> Vec<Revision> {
         let secrets = admin::agent::secrets(&self.paths.agents, self.live);
-        let mut documents =
-            versions.iter().map(|it| (*it, document(self.paths, self.live, &it.name).ok())).peekable();
-        let mut steps = Vec::new();
-        while steps.len() < count
-            && let Some((version, cib)) = documents.next()
-        {
-            let previous =
-                documents.peek().and_then(|(older, cib)| Some((older.name.as_str(), cib.as_deref()?)));
-            let mut step = match cib {
-                Some(cib) => Revision::new(&version.name, &cib, version.at_s, previous, &secrets),
-                None => Revision { name: version.name.clone(), at_s: version.at_s, ..Revision::default() },
+        let mut revisions = Vec::new();
+        for command in commands {
+            let written = &command.written[..command.written.partition_point(|index| *index < limit)];
+            let Some((&last, &first)) = written.first().zip(written.last()) else { continue };
+            let Version { name, at_s, .. } = &self.versions[last];
+
+            let (before, after) = match self.difference(written) {
+                Some(Ok((before, after))) => (Some(Arc::new(before)), Some(after)),
+                // Its changes cannot be told from those of the other command, so both are shown.
+                Some(Err(_)) => (self.version(first + 1), self.version(last)),
+                None => (None, self.version(last)),
             };
-            if let Some((_, changes)) = &mut step.previous {
+            let previous = self.versions.get(first + 1).map(|it| it.name.as_str()).zip(before.as_deref());
+            let mut revision = match after {
+                Some(cib) => Revision::new(name, &cib, *at_s, previous, &secrets),
+                None => Revision { name: name.clone(), at_s: *at_s, ..Revision::default() },
+            };
+
+            if let Some((_, changes)) = &mut revision.previous {
                 *changes = self.formatter.main_changes(changes);
             }
-            steps.push(step);
+            revisions.push(Revision { purpose: command.purpose, ..revision });
         }
-        steps
+        revisions
     }
 
     pub fn page(&self, number: usize) -> Revisions {
-        let all = self.complete();
-        let own = all.get(number.saturating_mul(Revisions::PAGE_SIZE)..).unwrap_or_default();
+        let own = self.commands.iter().skip(number.saturating_mul(Revisions::PAGE_SIZE));
+        let results = self.commands.iter().filter_map(|command| command.written.first());
         Revisions {
-            page: self.steps(own, Revisions::PAGE_SIZE),
-            names: all.iter().map(|version| version.name.clone()).collect(),
+            page: self.revisions(own.take(Revisions::PAGE_SIZE), usize::MAX),
+            names: results.map(|index| self.versions[*index].name.clone()).collect(),
         }
     }
 
-    /// The command that follows a checkpoint, if the result of that command is still known.
-    pub fn command_after(&self, checkpoint: &str) -> Option<Revision> {
-        let start = self.versions.iter().find(|version| version.name == checkpoint)?;
-        let all = self.complete();
-        let index =
-            all.iter().position(|version| version.epoch().is_some() && version.epoch() == start.epoch())?;
-        let step = self.steps(all.get(index.checked_sub(1)?..=index)?, 1).pop()?;
-        step.previous.is_some().then_some(step)
+    /// The command whose first write follows a checkpoint. The controller's writes are no command.
+    fn begun_after(&self, checkpoint: &str) -> Option<&Command<'a>> {
+        let index = self.index_of(checkpoint)?;
+        let command = self.commands.iter().find(|command| command.start() == index)?;
+        (self.versions[*command.written.first()?].client != web::CONTROLLER).then_some(command)
     }
 
-    /// The configuration of a checkpoint, or the current one.
-    pub fn document(&self, name: &str) -> Result<Arc<Document>, String> {
-        document(self.paths, self.live, name)
+    /// The row of the command that follows a checkpoint.
+    pub fn command_after(&self, checkpoint: &str) -> Option<Revision> {
+        self.revisions(self.begun_after(checkpoint).into_iter(), usize::MAX).pop()
+    }
+
+    /// The configuration without and with the command that follows a checkpoint, if both are still known.
+    pub fn difference_after(&self, checkpoint: &str) -> Option<Result<(Document, Arc<Document>), Error>> {
+        self.difference(&self.begun_after(checkpoint)?.written)
     }
 
     /// Whether this checkpoint was written in the middle of a command.
     pub fn is_incomplete(&self, checkpoint: &str) -> bool {
-        self.versions.iter().any(|version| version.name == checkpoint && self.is_halfway(version))
+        let Some(index) = self.index_of(checkpoint) else { return false };
+        self.commands.iter().any(|it| it.written.first().is_some_and(|last| *last < index) && index < it.start())
     }
 
     /// What restoring a checkpoint would revert.
     pub fn reverted_by(&self, checkpoint: &str) -> web::Reversal {
-        let Some(target) = self.versions.iter().find(|version| version.name == checkpoint) else {
-            return web::Reversal::default();
-        };
-        let is_later = |version: &&Version| version.name != checkpoint && version.epoch() != target.epoch();
-        let later = self.versions.iter().take_while(is_later).filter(|version| !self.is_halfway(version));
-        let mut versions: Vec<&Version> = later.collect();
-        let count = versions.len();
-        versions.push(target);
-        web::Reversal { steps: self.steps(&versions, count), is_halfway: self.is_halfway(target) }
+        let Some(index) = self.index_of(checkpoint) else { return web::Reversal::default() };
+        web::Reversal { steps: self.revisions(self.commands.iter(), index), is_halfway: self.is_incomplete(checkpoint) }
     }
 }
 
-fn stamp(cib: &Document, at_s: i64) -> Option<(u64, Write)> {
-    let text = |name: &str| cib.attr(cib.root(), name).unwrap_or_default().to_string();
-    let writer = Writer {
-        user: text("update-user"),
-        client: text("update-client"),
-        node: text("update-origin"),
-        connection: None,
+/// A write with its epoch.
+fn logged_write(entry: &Entry) -> Option<(u64, Write<'_>)> {
+    let Event::Changed { user, client, connection, command, .. } = &entry.event else { return None };
+    let command = command.as_deref().and_then(command::Command::decode);
+    let name = match command {
+        Some(command) => Name::Command { user, id: command.id },
+        None => Name::Connection(connection.as_deref()?),
     };
-    Some((text("epoch").parse().ok()?, Write { writer, at_s }))
+    Some((entry.id.as_ref()?.parse().ok()?, Write { client, name, purpose: command.and_then(|it| it.purpose) }))
 }
 
-fn logged_write(entry: &Entry) -> Option<(u64, Write)> {
-    let Event::Changed { user, client, node, connection, .. } = entry.event.clone() else { return None };
-    let write = Write { writer: Writer { user, client, node, connection }, at_s: entry.at_ms / 1_000 };
-    Some((entry.id.as_ref()?.parse().ok()?, write))
+/// Groups the versions by the commands that have written them. One of which the event log says nothing stands alone.
+fn commands<'a>(versions: &[Version], log: &BTreeMap<u64, Write<'a>>) -> Vec<Command<'a>> {
+    let mut commands: Vec<Command<'a>> = Vec::new();
+    for (index, version) in versions.iter().enumerate() {
+        let writes = writes_of(version, versions.get(index + 1), log);
+        let mut own = Command {
+            names: writes.iter().map(|write| write.name).collect(),
+            written: vec![index],
+            purpose: writes.last().and_then(|write| write.purpose),
+        };
+
+        // The controller records the members and its version in several writes.
+        let is_by_controller = |index: usize| versions[index].client == web::CONTROLLER;
+        let continues_controller = |newer: &Command<'_>| {
+            newer.start() == index && is_by_controller(index) && is_by_controller(index - 1)
+        };
+        let is_same = |newer: &mut Command<'a>| !newer.names.is_disjoint(&own.names) || continues_controller(newer);
+        let same: Vec<Command<'a>> = commands.extract_if(.., is_same).collect();
+        for newer in same {
+            own.names.extend(newer.names);
+            own.written.extend(newer.written);
+            own.purpose = own.purpose.or(newer.purpose);
+        }
+
+        own.written.sort_unstable();
+        commands.push(own);
+    }
+
+    commands.sort_by_key(|command| command.written.first().copied());
+    commands
 }
 
-/// The epochs from each write up to the next one of the same command.
-fn halfway(writes: &BTreeMap<u64, Write>) -> Vec<Range<u64>> {
-    let mut latest: HashMap<&Writer, (u64, i64)> = HashMap::new();
-    let mut found = Vec::new();
-    for ((&epoch, write), (&next_epoch, next)) in writes.iter().zip(writes.iter().skip(1)) {
-        if write.shares_node_change(next) {
-            found.push(epoch..next_epoch);
-        }
+/// The logged writes that lead to a version from the one before it, oldest first.
+fn writes_of<'a>(version: &Version, older: Option<&Version>, log: &BTreeMap<u64, Write<'a>>) -> Vec<Write<'a>> {
+    let Some(epoch) = version.epoch else { return Vec::new() };
+    // An earlier cluster on this host, or a partition whose copy has lost, has used the same epochs.
+    if log.get(&epoch).is_some_and(|write| write.client != version.client) {
+        return Vec::new();
     }
 
-    // The controller's writes are no command, so they must not absorb the commands between them.
-    for (&epoch, write) in writes.iter().filter(|(_, write)| !write.is_by_controller()) {
-        let limit_s =
-            if write.writer.connection.is_some() { COMMAND_PAUSE_MAX_S } else { GUESSED_PAUSE_MAX_S };
-        if let Some((earlier, earlier_s)) = latest.insert(&write.writer, (epoch, write.at_s))
-            && (write.at_s - earlier_s).abs() <= limit_s
-        {
-            found.push(earlier..epoch);
-        }
-    }
-    found
+    let first = older.and_then(|it| it.epoch).filter(|older| *older < epoch).map_or(epoch, |older| older + 1);
+    log.range(first..=epoch).map(|(_, write)| *write).collect()
 }
 
 /// The name and time of the current configuration and of all checkpoints, newest first.
@@ -262,16 +290,21 @@ mod tests {
 
     use super::*;
 
-    /// The writes to a CIB: the user (and after a colon the client, unless that is pcs), the connection if the event log has it, the time in seconds, and the resources afterwards.
+    /// The writes to a CIB: the user (and after a colon the client, unless that is pcs), the command (or after `@` the connection) if the event log has it, the time in seconds, and the resources afterwards.
     type Writes<'a> = [(&'a str, Option<&'a str>, u64, &'a str)];
 
     /// Stores each write but the last as the checkpoint with the number of its epoch, which begins at 1.
     fn with_history(writes: &Writes<'_>, test: impl FnOnce(History<'_>)) {
+        with_checkpoints(writes, None, test);
+    }
+
+    /// The same without the checkpoint of the epoch `missing`.
+    fn with_checkpoints(writes: &Writes<'_>, missing: Option<usize>, test: impl FnOnce(History<'_>)) {
         let scratch = tempfile::tempdir().unwrap();
         let paths = Paths { cib_dir: scratch.path().to_owned(), ..Paths::default() };
         let mut log = Vec::new();
         let mut text = String::new();
-        for (&(user, connection, at_s, ids), epoch) in writes.iter().zip(1..) {
+        for (&(user, command, at_s, ids), epoch) in writes.iter().zip(1..) {
             let (user, client) = user.split_once(':').unwrap_or((user, "pcs"));
             let resources: String =
                 ids.split_whitespace().map(|id| format!("<primitive id='{id}'/>")).collect();
@@ -285,12 +318,19 @@ mod tests {
             let time = SystemTime::UNIX_EPOCH + Duration::from_secs(at_s);
             std::fs::File::open(&path).unwrap().set_modified(time).unwrap();
 
-            if let Some(connection) = connection {
+            if let Some(name) = command {
+                let names = match name.strip_prefix('@') {
+                    Some(connection) => format!(r#""connection":"{connection}""#),
+                    None => format!(r#""connection":"of-{epoch}","command":"{name}""#),
+                };
                 let line = format!(
-                    r#"{{"at_ms":{at_s}000,"event":"changed","id":"{epoch}","user":"{user}","client":"{client}","node":"n1","changes":[],"connection":"{connection}"}}"#
+                    r#"{{"at_ms":{at_s}000,"event":"changed","id":"{epoch}","user":"{user}","client":"{client}","node":"n1","changes":[],{names}}}"#
                 );
                 log.push(Entry::read(&line).unwrap());
             }
+        }
+        if let Some(epoch) = missing {
+            std::fs::remove_file(paths.cib_dir.join(format!("cib-{epoch}.raw"))).unwrap();
         }
         let live = Arc::new(Document::parse(&text).unwrap());
         test(History::read(&paths, &live, &log).unwrap());
@@ -305,13 +345,13 @@ mod tests {
         steps.iter().map(row).collect()
     }
 
-    /// A slow command of three writes, during which the controller writes too, and a second command right after it.
+    /// A slow command of three writes, and a second command right after it.
     const SLOW: &Writes<'static> = &[
         ("root", Some("c1"), 100, "a b"),
         ("ana", Some("c2"), 200, "a"),
-        ("hacluster", None, 230, "a"),
-        ("ana", Some("c2"), 290, ""),
-        ("ana", Some("c3"), 291, "c"),
+        ("ana", Some("c2"), 230, "a"),
+        ("ana", Some("c2"), 9_000, ""),
+        ("ana", Some("c3"), 9_000, "c"),
     ];
 
     #[test]
@@ -325,17 +365,75 @@ mod tests {
     }
 
     #[test]
-    fn without_the_event_log_close_writes_of_one_author_are_one_step() {
+    fn writes_that_name_no_command_belong_together_only_on_one_connection() {
         let writes = [
             ("root", None, 100, ""),
             ("ana", None, 200, "a"),
-            ("ana", None, 203, "a b"),
-            ("ana", None, 300, "b"),
+            ("ana", None, 200, "a b"),
+            ("ana", Some("@x"), 200, "b"),
+            ("ana", Some("@x"), 201, ""),
         ];
         with_history(&writes, |history| {
-            let expected =
-                ["ana 3: primitive a removed", "ana 1: primitive a created, primitive b created", "root"];
+            let expected = [
+                "ana 3: primitive a removed, primitive b removed",
+                "ana 2: primitive b created",
+                "ana 1: primitive a created",
+                "root",
+            ];
             assert_eq!(rows(&history.page(0).page), expected);
+        });
+    }
+
+    /// The resources without and with the command that follows a checkpoint.
+    fn difference(history: &History<'_>, checkpoint: &str) -> Result<[String; 2], Error> {
+        let (before, after) = history.difference_after(checkpoint).unwrap()?;
+        let ids = |cib: &Document| cib_model::resource::Resource::all(cib).map(|it| it.id().to_string()).collect();
+        Ok([ids(&before), ids(&after)])
+    }
+
+    #[test]
+    fn a_command_in_the_middle_of_another_has_its_own_difference() {
+        let writes = [
+            ("root", Some("c1"), 100, "a b"),
+            ("ana", Some("c2"), 200, "b"),
+            ("eva", Some("c2"), 201, "b x"),
+            ("ana", Some("c2 undo"), 202, "x"),
+        ];
+        with_history(&writes, |history| {
+            let page = history.page(0).page;
+            let expected = ["ana 1: primitive a removed, primitive b removed", "eva 2: primitive x created", "root"];
+            assert_eq!(rows(&page), expected);
+            assert_eq!([page[0].purpose, page[1].purpose], [Some(Purpose::Undo), None]);
+
+            assert_eq!(difference(&history, "1"), Ok(["abx".into(), "x".into()]));
+            assert_eq!(difference(&history, "2"), Ok(["b".into(), "bx".into()]));
+            assert!(history.difference_after("3").is_none() && history.is_incomplete("3"));
+        });
+    }
+
+    #[test]
+    fn a_command_whose_object_another_has_changed_meanwhile_has_no_difference() {
+        let writes = [
+            ("root", Some("c1"), 100, ""),
+            ("ana", Some("c2"), 200, "a"),
+            ("eva", Some("c3"), 201, ""),
+            ("ana", Some("c2"), 202, "b"),
+        ];
+        with_history(&writes, |history| {
+            assert!(difference(&history, "1").unwrap_err().to_string().contains("has changed a"));
+        });
+    }
+
+    #[test]
+    fn commands_without_a_checkpoint_between_them_share_a_row() {
+        let writes = [
+            ("root", Some("c1"), 100, ""),
+            ("ana", Some("c2"), 200, "a"),
+            ("ana", Some("c2"), 201, "a b"),
+            ("eva", Some("c3"), 202, "a b c"),
+        ];
+        with_checkpoints(&writes, Some(3), |history| {
+            assert_eq!(difference(&history, "1"), Ok(["".into(), "abc".into()]));
         });
     }
 
@@ -387,25 +485,7 @@ mod tests {
         with_history(&writes, |history| {
             let expected = ["hacluster 3: primitive c created", "ana 2: primitive b created", "hacluster"];
             assert_eq!(rows(&history.page(0).page), expected);
-        });
-    }
-
-    #[test]
-    fn a_change_of_the_nodes_is_one_step_with_the_other_writes_of_its_command() {
-        let writes = [
-            ("root", Some("c1"), 100, ""),
-            ("hacluster:crmd", None, 200, "a"),
-            ("ana:web-ui node-change", Some("c2"), 240, "a b"),
-            ("eva:relevo vip node-removal", Some("c3"), 250, "a"),
-            ("hacluster:crmd", None, 290, ""),
-        ];
-        with_history(&writes, |history| {
-            let expected = [
-                "hacluster 3: primitive a removed, primitive b removed",
-                "ana 1: primitive a created, primitive b created",
-                "root",
-            ];
-            assert_eq!(rows(&history.page(0).page), expected);
+            assert!(history.difference_after("3").is_none());
         });
     }
 }

@@ -9,7 +9,7 @@ use admin::host::{self, PcsdStatus};
 use admin::qdevice::certificates;
 use admin::report::common;
 use admin::resource::Adjacent;
-use admin::store::{FileStore, Purpose};
+use admin::store::FileStore;
 use admin::{Env, Error, ForceFlag, Wait, defaults, node, property, reports, resource, sbd};
 use base::FenceAction;
 use cib_model::Pairs;
@@ -85,10 +85,7 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         Operation::MoveVirtualIp { id, node } => vip::move_to(env, &id, node.as_deref()).map(drop),
         Operation::RemoveVirtualIp(id) => vip::remove(env, &id),
         Operation::RestoreCheckpoint(number) => undo::restore(env, &number),
-        Operation::Undo(number) => {
-            env.store.set_purpose(Purpose::Undo);
-            undo::undo(env, &number)
-        }
+        Operation::Undo(number) => undo::undo(env, &number),
         Operation::SilenceWarning(key) => admin::warnings::silence(env, &[key]),
         Operation::UnsilenceWarning(key) => admin::warnings::unsilence(env, &[key]),
         Operation::Local(operation) => return on_local_files(env, operation),

@@ -1,8 +1,8 @@
 //! Undoes commands and restores checkpoints, and asks the configuration history what that reverts.
 
 use admin::checkpoint::{self, CheckpointReport};
-use admin::store::Purpose;
 use admin::{Env, Error, reports};
+use pacemaker_client::command::{self, Purpose};
 
 use crate::web_pages::history::History;
 
@@ -12,7 +12,6 @@ reports! {
         NoCommand { number: String } = Other(
             "No command is known to follow checkpoint {number:.20}; 'pcs config checkpoint' lists those of this node"
         ),
-        ChangesMembers = Other("That command has added or removed a node, which cannot be undone"),
     }
 }
 
@@ -28,25 +27,19 @@ pub(super) fn ask_history<T>(env: &mut Env<'_>, question: impl FnOnce(History<'_
 /// # Errors
 /// If there is no such command, or a later one conflicts with it.
 pub fn undo(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
-    let (before, after) = ask_history(env, |history| {
-        if history.is_incomplete(number) {
-            return Err(Error::failed(CheckpointReport::Halfway { number: number.into() }));
+    let (before, after) = ask_history(env, |history| match history.difference_after(number) {
+        Some(difference) => difference,
+        None if history.is_incomplete(number) => {
+            Err(Error::failed(CheckpointReport::Halfway { number: number.into() }))
         }
-        let unknown = || Error::failed(UndoReport::NoCommand { number: number.into() });
-        let command = history.command_after(number).ok_or_else(unknown)?;
-        if command.changes_members {
-            return Err(Error::failed(UndoReport::ChangesMembers));
-        }
-
-        let read = |name| {
-            history.document(name).map_err(|reason| Error::failed(UndoReport::HistoryUnreadable { reason }))
-        };
-        Ok((read(number)?, read(&command.name)?))
+        None => Err(Error::failed(UndoReport::NoCommand { number: number.into() })),
     })??;
+
+    command::set_purpose(Purpose::Undo);
     procedures::undo::undo(env, &before, &after)
 }
 
 pub(super) fn restore(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
-    env.store.set_purpose(Purpose::Restore);
+    command::set_purpose(Purpose::Restore);
     checkpoint::restore_checked(env, number)
 }

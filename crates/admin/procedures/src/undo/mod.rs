@@ -45,12 +45,7 @@ reports! {
 pub fn undo(env: &mut Env<'_>, before: &Document, after: &Document) -> Result<(), Error> {
     let mut before = before.clone();
     let kept = keep_adopted_units(&mut before, after);
-    let reverted = |present: &Document| {
-        revert::revert(&before, after, present).map_err(|conflict| match conflict {
-            Conflict::Changed(id) => Error::failed(UndoReport::ChangedSince { id }),
-            Conflict::Dangling(id) => Error::failed(UndoReport::Dangling { id }),
-        })
-    };
+    let reverted = |present: &Document| reverted(&before, after, present);
 
     // What the CIB manager would refuse in the end must not stop anything.
     let present = env.load()?;
@@ -68,6 +63,17 @@ pub fn undo(env: &mut Env<'_>, before: &Document, after: &Document) -> Result<()
         env.info(UndoReport::ServiceKept { id });
     }
     Ok(())
+}
+
+/// `present` without the change from `before` to `after`.
+///
+/// # Errors
+/// If a later change conflicts with it.
+pub fn reverted(before: &Document, after: &Document, present: &Document) -> Result<Document, Error> {
+    revert::revert(before, after, present).map_err(|conflict| match conflict {
+        Conflict::Changed(id) => Error::failed(UndoReport::ChangedSince { id }),
+        Conflict::Dangling(id) => Error::failed(UndoReport::Dangling { id }),
+    })
 }
 
 /// Adds to `before` the units that a virtual IP has adopted since, so that they keep running. Returns their IDs.

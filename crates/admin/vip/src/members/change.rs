@@ -84,10 +84,6 @@ impl NodeChange {
         }
     }
 
-    pub(crate) fn changes_members(&self) -> bool {
-        matches!(self.action, Action::Admit { .. } | Action::Remove { .. })
-    }
-
     pub(crate) fn brings_node_online(&self) -> bool {
         matches!(self.action, Action::Admit { .. } | Action::Start { .. })
     }

@@ -79,10 +79,10 @@ fn row(revision: &Revision, view: &View, viewer: &Viewer) -> Html {
         tr {
             th.tight scope="row" { @if let Some(at_s) = revision.at_s { (time(viewer, at_s)) } br; small { (name(l, &revision.name)) } }
             td {
-                @match Purpose::of_client(&revision.client) {
+                @match revision.purpose {
                     Some(Purpose::Undo) => strong { (l.say("Undo of an earlier command", "Se deshizo una orden anterior")) },
                     Some(Purpose::Restore) => strong { (l.say("Restore of a checkpoint", "Se restauró un checkpoint")) },
-                    _ => {}
+                    None => {}
                 }
                 @match &revision.previous {
                     Some((_, changes)) if changes.is_empty() => span.soft { (l.say("No lasting change", "Ningún cambio duradero")) },
@@ -97,7 +97,7 @@ fn row(revision: &Revision, view: &View, viewer: &Viewer) -> Html {
             td.buttons {
                 @if let Some((previous, _)) = revision.previous.as_ref().filter(|(_, changes)| !changes.is_empty()) {
                     a.a href=(View::Diff(previous.clone(), revision.name.clone()).address()) aria-label={ "Diff: " (name(l, &revision.name)) } { "Diff" }
-                    @if revision.client != CONTROLLER && !revision.changes_members { (act(viewer, view, &UNDO, &[(CHECKPOINT, previous)])) }
+                    @if revision.client != CONTROLLER { (act(viewer, view, &UNDO, &[(CHECKPOINT, previous)])) }
                 }
             }
         }

@@ -3,6 +3,8 @@
 use cib::Before;
 use controller::Role;
 use event_log::{Event, Observer};
+use pacemaker_wire::own::Value;
+use pacemaker_wire::own::cib::COMMAND;
 use xml::{Document, Element};
 
 use super::change_log;
@@ -73,7 +75,8 @@ impl Events {
             let text = |name: &str| root.attr(name).unwrap_or("?").to_string();
             let (user, client, node) = (text("cib_user"), text("cib_clientname"), text("cib_delegated_from"));
             let connection = root.attr("cib_clientid").map(str::to_string);
-            let event = Event::Changed { user, client, node, changes, connection };
+            let command = COMMAND.read(root).map(|command| command.encode());
+            let event = Event::Changed { user, client, node, changes, connection, command };
             effects.note_with_id(shared.cib.epochs().1.to_string(), event);
             if let Some(event) = event_log::target_roles(before.document(), &shared.cib) {
                 effects.note(event);

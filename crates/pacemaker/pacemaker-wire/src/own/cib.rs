@@ -25,6 +25,8 @@ pub const URGENT: Flag = Flag::new("relevo_urgent", "1");
 pub const CONFIGURES: Flag = Flag::new("relevo_configures", "1");
 /// The groups of `cib_user` as resolved on the client's node, so that all nodes decide alike.
 pub const GROUPS: Field<GroupNames> = Field::new("relevo_groups");
+/// The command that makes a change.
+pub const COMMAND: Field<Command> = Field::new("relevo_command");
 /// A text for the user. It is set on a request and copied to the reply.
 pub const WARNING: Field<String> = Field::new("relevo_warning");
 
@@ -36,6 +38,42 @@ pub const KEPT: Field<DiskReport> = Field::new("relevo_kept");
 pub const OFFER: Field<BTreeSet<NodeId>> = Field::new("relevo_saved_status");
 /// In the answer to a comparison of digests: the node's time, in seconds since 1970.
 pub const TIME: Field<i64> = Field::new("relevo_time_s");
+
+/// One invocation of a program, or one action of the web UI. The event log stores it in this notation too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Command {
+    pub id: u64,
+    pub purpose: Option<Purpose>,
+}
+
+/// What the configuration history cannot tell from the changes of a command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    Undo,
+    Restore,
+}
+
+impl Value for Command {
+    fn encode(&self) -> String {
+        let purpose = match self.purpose {
+            Some(Purpose::Undo) => " undo",
+            Some(Purpose::Restore) => " restore",
+            None => "",
+        };
+        format!("{:016x}{purpose}", self.id)
+    }
+
+    fn decode(text: &str) -> Option<Command> {
+        let mut words = text.split(' ');
+        let id = u64::from_str_radix(words.next()?, 16).ok()?;
+        let purpose = match words.next() {
+            Some("undo") => Some(Purpose::Undo),
+            Some("restore") => Some(Purpose::Restore),
+            _ => None,
+        };
+        Some(Command { id, purpose })
+    }
+}
 
 /// The names of a user's groups, separated by spaces.
 ///

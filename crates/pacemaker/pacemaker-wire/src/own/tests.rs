@@ -81,3 +81,12 @@ fn a_group_name_travels_as_one_word() {
     assert_eq!(words[..2], names[..2]);
     assert_eq!(cib::GroupNames::decode(&text), Some(groups));
 }
+
+#[test]
+fn a_command_keeps_its_id_whatever_its_purpose() {
+    let undo = cib::Command { id: 0x2a, purpose: Some(cib::Purpose::Undo) };
+    assert_eq!(undo.encode(), "000000000000002a undo");
+    assert_eq!(cib::Command::decode("000000000000002a undo"), Some(undo));
+    assert_eq!(cib::Command::decode("2a of-a-later-release"), Some(cib::Command { purpose: None, ..undo }));
+    assert_eq!(cib::Command::decode("<script>"), None);
+}
