@@ -8,5 +8,6 @@ pub mod handover;
 mod idle;
 pub mod maintenance;
 mod planned_stops;
+mod prediction;
 pub mod protect;
 pub mod undo;

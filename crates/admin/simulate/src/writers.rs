@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use agents::healthcheck::stable_attribute;
-use base::Task;
+use base::{Score, Task};
 use cib_model::nvset::{self, SetKind};
 use cib_model::status;
 use cib_model::text::interval_ms;
@@ -180,6 +180,17 @@ impl Writers {
             self.late.remove(&key);
             set_transient(Arc::make_mut(cib), node, &write.attribute, write.value.as_deref());
         }
+    }
+}
+
+/// Exchanges the promotion scores of a former primary and its successor, if the former had the higher one. Most agents rank
+/// their primary first, and with the old scores the role would seem to move back.
+pub(crate) fn pass_on_score(state: &ClusterState, cib: &mut Document, resource: &str, from: &str, to: &str) {
+    let name = format!("master-{resource}");
+    let score = |node| state.node_state(state.config.node_named(node)?).attribute(&name)?.parse::<Score>().ok();
+    if let Some((former, successor)) = score(from).zip(score(to)).filter(|(former, successor)| former > successor) {
+        set_transient(cib, from, &name, Some(&successor.to_string()));
+        set_transient(cib, to, &name, Some(&former.to_string()));
     }
 }
 

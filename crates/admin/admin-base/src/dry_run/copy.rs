@@ -60,9 +60,18 @@ pub fn predict(env: &mut Env<'_>, operation: impl FnOnce(&mut Env<'_>) -> Result
     Forecast { outcome: notes.refusal.map_or(outcome, Err), outlook: copy.outlook(&notes.events) }
 }
 
+/// A CIB that ACLs have filtered has no version.
+fn is_partial(cib: &Document) -> bool {
+    cib.attr(cib.root(), "epoch").is_none()
+}
+
+/// As [`accepted`], but a part of a CIB cannot be checked.
+pub(super) fn checked(before: &Document, after: &Document, is_live: bool) -> Result<Document, StoreError> {
+    if is_partial(before) { Ok(after.clone()) } else { accepted(before, after, is_live) }
+}
+
 fn trial_of(cib: Document) -> Result<Trial, Unpredictable> {
-    // A CIB that ACLs have filtered has no version.
-    if cib.attr(cib.root(), "epoch").is_none() {
+    if is_partial(&cib) {
         return Err(Unpredictable::PartialCib);
     }
     Ok(Trial::new(cib, sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s))?)
@@ -117,8 +126,7 @@ impl Store for Copy<'_> {
     }
 
     fn save(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
-        let is_whole = before.attr(before.root(), "epoch").is_some();
-        let after = if is_whole { accepted(before, after, self.is_live())? } else { after.clone() };
+        let after = checked(before, after, self.is_live())?;
         notes::skip([]);
         self.was_different |= section(before, "configuration") != section(&after, "configuration");
         let first = self.changed.take().map(|(first, _)| first);

@@ -382,10 +382,6 @@ pub fn move_autoclean(env: &mut Env<'_>, request: &MoveAutoclean) -> Result<(), 
     env.info(MoveReport::ConstraintCreated { resource_id: id.into() });
     env.wait(wait)?;
     let arrived = env.load()?;
-    // A dry run has no agents that would update the promotion scores, so the role would seem to move back.
-    if crate::dry_run::is_on() && !plan.from.promoted.is_empty() && plan.is_done(&arrived) {
-        return Ok(());
-    }
 
     // If the resource could not move, the constraint is useless. If it would move back, the user must decide.
     if plan.is_done(&arrived) && !plan.stays(&arrived)? {

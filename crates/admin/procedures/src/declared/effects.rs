@@ -1,19 +1,17 @@
 //! What the cluster will do with a new configuration, and the verification that it has done so.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use admin::procedure::{self, Goal, Unmet};
-use admin::resource::forecast;
-use admin::{Env, Error, verify};
-use cib_model::resource::AgentName;
-use scheduler::ClusterState;
-use simulate::what_if::{self, Outlook, Scenario, Trial};
+use admin::{Env, Error};
+use simulate::what_if::{Kind, Outlook};
 use snapshot::health::Health;
 use sys::signal::SignalFd;
 use xml::Document;
 
-use super::{ApplyReport, disable};
+use super::{ApplyReport, Steps};
 use crate::maintenance::{View, Watch};
+use crate::prediction::{self, Prediction};
 
 /// Agents publish their attributes with a delay, which is 5 s for `ping` by default.
 const ATTRIBUTE_DELAY_S: u64 = 6;
@@ -29,17 +27,22 @@ pub struct Effects {
 }
 
 impl Effects {
-    /// Includes the stops before the commit, which interrupt whatever depends on a deleted resource.
-    pub(super) fn predict(before: &Document, after: &Document, to_stop: &[String]) -> Result<Effects, Error> {
-        let failed = |error: what_if::Error| forecast::failed(&error);
-        let trial = simulate(before, after, to_stop).map_err(failed)?;
+    /// Makes a dry run of the commit, whose stops interrupt whatever depends on a deleted resource.
+    ///
+    /// # Errors
+    /// As the commit would fail.
+    pub(super) fn predict(env: &mut Env<'_>, cib: Document, steps: &Steps<'_>) -> Result<Effects, Error> {
+        let Prediction { outcome, outlook, after } =
+            prediction::predict(cib, env.store.place(), env.force.clone(), |env| steps.run(env, 0, None))?;
+        if outcome.is_err() {
+            for change in outlook.found.changes.iter().filter(|it| it.kind == Kind::Stalled) {
+                env.info(ApplyReport::Stalled { change: change.to_string() });
+            }
+        }
+        outcome?;
 
-        let view = View::new(trial.cib().clone(), Default::default())?;
-        let unavailable = view.unavailable();
-        let is_in_maintenance = view.state.config.options.maintenance_mode;
-
-        let outlook = trial.finish(Scenario::default()).map_err(failed)?;
-        Ok(Effects { outlook, unavailable, is_in_maintenance })
+        let is_in_maintenance = after.state.config.options.maintenance_mode;
+        Ok(Effects { outlook, unavailable: after.unavailable(), is_in_maintenance })
     }
 
     pub fn lines(&self) -> Vec<String> {
@@ -74,65 +77,4 @@ impl Effects {
         })?;
         Ok(watch.await_monitors(env, view, &self.outlook.found.changes, timeout_s)?.health)
     }
-}
-
-fn simulate(before: &Document, after: &Document, to_stop: &[String]) -> Result<Trial, what_if::Error> {
-    let mut trial = forecast::trial(before.clone())?;
-    if !to_stop.is_empty() {
-        let mut disabled = trial.cib().clone();
-        disable(&mut disabled, to_stop);
-        trial.replace(disabled);
-        trial.wait()?;
-    }
-
-    let mut changed = trial.cib().clone();
-    if let [Some(old), Some(new)] = [&changed, after].map(|doc| doc.child(doc.root(), "configuration")) {
-        changed.overwrite(old, after, new);
-    }
-    trial.replace(changed);
-
-    // The cluster forgets the failures of a resource whose definition has changed, and the simulation does not.
-    let redefined = redefined(before, after);
-    let has_failed = |id: &str, node: &str| {
-        let history = cib_model::status::node_named(before, node).and_then(|state| state.history(id));
-        let mut failures = history.into_iter().flat_map(|it| it.records()).filter(|it| it.is_last_failure());
-        failures.any(|it| matches!(it.task(), Some(base::Task::Start | base::Task::Monitor)))
-    };
-    trial.clear_failures(|id, node| redefined.contains_key(id) && has_failed(id, node));
-
-    trial.settle(Default::default())?;
-    Ok(trial)
-}
-
-/// The agent and the parameters of primitives, by id, including what they get from templates and containers.
-type Definitions = BTreeMap<String, (AgentName, BTreeMap<String, String>)>;
-
-fn definitions(cib: &Document) -> Definitions {
-    let state = ClusterState::read(cib::without_status(cib.clone()), &verify::scheduler_options());
-    let node = state.config.nodes.indices().next();
-
-    let mut all = Definitions::new();
-    for (index, resource) in state.config.resources.enumerate() {
-        if !resource.is_primitive() || resource.definition.element.is_none() {
-            continue;
-        }
-        let agent = resource.agent();
-        let name = AgentName {
-            class: agent.class.as_deref().unwrap_or_default().into(),
-            provider: agent.provider.as_deref().map(str::to_string),
-            kind: agent.kind.as_deref().unwrap_or_default().into(),
-        };
-        let parameters = state.parameters_on(index, node);
-        let parameters = parameters.iter().map(|(name, value)| (name.to_string(), value.to_string()));
-        all.insert(resource.configured_id().to_string(), (name, parameters.collect()));
-    }
-    all
-}
-
-/// The primitives that are new, or have another agent or other parameters.
-pub(super) fn redefined(before: &Document, after: &Document) -> Definitions {
-    let former = definitions(before);
-    let mut all = definitions(after);
-    all.retain(|id, definition| former.get(id) != Some(definition));
-    all
 }

@@ -39,6 +39,7 @@ reports! {
         Stopping { resources: Vec<String> } = Other("Stopping {}", resources.join(", ")),
         StillActive { resources: Vec<String> } =
             Other("the file was not applied, because these resources have not stopped: {}", resources.join(", ")),
+        Stalled { change: String } = Other("{change}"),
         Interrupted = Other("the file was not applied, because the command was interrupted"),
         WaitInterrupted = Other("the wait was interrupted"),
         Unverified { reason: String } = Other(
@@ -122,7 +123,8 @@ pub fn plan(
     }
     env.settle(reports)?;
 
-    let effects = Some(Effects::predict(&before, &applied.doc, &to_stop)?);
+    let steps = Steps { source, differences: &applied.differences, to_stop: &to_stop };
+    let effects = Some(Effects::predict(env, before, &steps)?);
     Ok(Plan { differences: applied.differences, effects, staying: applied.staying, to_stop })
 }
 
@@ -132,7 +134,7 @@ fn agent_findings(env: &Env<'_>, before: &Document, after: &Document) -> Vec<Fin
     let library = Library::new(&env.paths.agents);
     let mut known = HashMap::new();
     let mut findings = Vec::new();
-    for (id, (agent, parameters)) in effects::redefined(before, after) {
+    for (id, (agent, parameters)) in simulate::what_if::redefined(before, after, &verify::scheduler_options()) {
         let Ok(metadata) = known.entry(agent.to_string()).or_insert_with(|| library.metadata(&agent)) else {
             continue;
         };
@@ -274,21 +276,20 @@ pub fn commit(
     timeout_s: u64,
 ) -> Result<Option<Committed>, Error> {
     let Some(effects) = &plan.effects else { return Ok(None) };
+    let steps = Steps { source, differences: &plan.differences, to_stop: &plan.to_stop };
     if !env.force.has(admin::ForceFlag::Confirm) {
         if !env.confirm(ApplyReport::Confirm)? {
             return Err(Error::Reported);
         }
-        require_planned_effects(&env.load()?, source, plan)?;
+        require_planned_effects(env, &steps, effects)?;
     }
 
+    // After the first stop, an abrupt end would leave services down that only depend on a deleted resource.
     let mut signals = None;
-    if plan.to_stop.is_empty() {
-        write(env, source, &plan.differences, &FormerRoles::default())?;
-    } else {
-        // From here on, an abrupt end would leave services down that only depend on a deleted resource.
+    if !plan.to_stop.is_empty() {
         signals = SignalFd::unless_ignored(&[SIGINT, SIGHUP, SIGTERM]).ok();
-        stop_and_write(env, source, plan, timeout_s, signals.as_ref())?;
     }
+    steps.run(env, timeout_s, signals.as_ref())?;
     if !env.store.is_live() {
         return Ok(Some(Committed::default()));
     }
@@ -306,18 +307,25 @@ pub fn commit(
     Ok(Some(Committed { health: health.map(|it| (it.level, shown(it.summary()))), failure }))
 }
 
-fn stop_and_write(
-    env: &mut Env<'_>,
-    source: Source<'_>,
-    plan: &Plan,
-    timeout_s: u64,
-    signals: Option<&SignalFd>,
-) -> Result<(), Error> {
+/// What a commit does to the cluster.
+struct Steps<'a> {
+    source: Source<'a>,
+    differences: &'a [Difference],
+    to_stop: &'a [String],
+}
+
+impl Steps<'_> {
+fn run(&self, env: &mut Env<'_>, timeout_s: u64, signals: Option<&SignalFd>) -> Result<(), Error> {
+    let Steps { source, differences, to_stop } = *self;
+    if to_stop.is_empty() {
+        return write(env, source, differences, &FormerRoles::default());
+    }
+
     let (roles, expected) = env.change(|env, cib| {
-        as_planned(cib, source, &plan.differences)?;
-        env.info(ApplyReport::Stopping { resources: plan.to_stop.clone() });
-        let roles = FormerRoles::of(cib, &plan.to_stop);
-        disable(cib, &plan.to_stop);
+        as_planned(cib, source, differences)?;
+        env.info(ApplyReport::Stopping { resources: to_stop.to_vec() });
+        let roles = FormerRoles::of(cib, to_stop);
+        disable(cib, to_stop);
         let expected = evaluate(&roles.restored_in(cib), source)?.differences;
         Ok((roles, expected))
     })?;
@@ -330,18 +338,19 @@ fn stop_and_write(
         });
         match restored {
             Ok(()) => env.info(ApplyReport::Restored),
-            Err(_) => env.warn(ApplyReport::LeftDisabled { resources: plan.to_stop.clone() }),
+            Err(_) => env.warn(ApplyReport::LeftDisabled { resources: to_stop.to_vec() }),
         }
     }
     outcome
 }
+}
 
 /// While the question was open, a new constraint or a failover may have made the same changes affect other services.
-fn require_planned_effects(cib: &Document, source: Source<'_>, plan: &Plan) -> Result<(), Error> {
-    let after = as_planned(cib, source, &plan.differences)?;
-    let outlook = Effects::predict(cib, &after, &plan.to_stop)?.outlook;
+fn require_planned_effects(env: &mut Env<'_>, steps: &Steps<'_>, shown: &Effects) -> Result<(), Error> {
+    let cib = env.load()?;
+    let outlook = Effects::predict(env, cib, steps)?.outlook;
 
-    let is_planned = |change| plan.effects.iter().any(|shown| shown.outlook.found.changes.contains(change));
+    let is_planned = |change| shown.outlook.found.changes.contains(change);
     let effects: Vec<String> =
         outlook.found.changes.iter().filter(|it| !is_planned(it)).map(ToString::to_string).collect();
     if effects.is_empty() { Ok(()) } else { Err(Error::failed(ApplyReport::OtherEffects { effects })) }

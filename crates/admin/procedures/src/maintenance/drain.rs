@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use admin::node::{self, Mode, Nodes, SetMode};
 use admin::procedure::{self, Goal, Unmet, wait};
 use admin::resource::forecast;
-use admin::store::MemoryStore;
-use admin::{Env, Error, Paths, Report, Wait, reports};
+use admin::{Env, Error, Force, Report, Wait, reports};
 use base::FenceAction;
 use cib_model::resource::Resource;
 use cib_model::vip::VirtualIp;
-use simulate::what_if::{self, Change, Outlook, Scenario};
+use pacemaker_client::Place;
+use simulate::what_if::{self, Change, Outlook};
 use snapshot::health::{Origin, Reason};
 use status::fencing::{FenceEvent, FenceState};
 use xml::Document;
@@ -20,6 +20,7 @@ use super::lock::Lock;
 use super::view::View;
 use super::watch::Watch;
 use super::{Obstacle, strays};
+use crate::prediction::{self, Prediction};
 use crate::{handover, planned_stops};
 
 /// The default timeout of a drain and of its undoing.
@@ -363,30 +364,15 @@ pub(super) fn set_standby(env: &mut Env<'_>, node: &str, enabled: bool) -> Resul
     )
 }
 
-/// Runs an operation on a copy of the CIB. Returns what the cluster would do, and its state afterwards.
+/// Makes a dry run of some steps. Returns what the cluster would do, and its state afterwards.
 pub(super) fn simulate(
     view: &View,
-    operation: impl Fn(&mut Env<'_>) -> Result<(), Error>,
+    steps: impl FnOnce(&mut Env<'_>) -> Result<(), Error>,
 ) -> Result<(Outlook, View), Error> {
-    simulate_steps(view, &[&operation])
-}
+    let Prediction { outcome, outlook, after } =
+        prediction::predict(view.cib.clone(), Place::File("(simulation)".into()), Force::default(), steps)?;
+    outcome?;
 
-type Edit<'a> = &'a dyn Fn(&mut Env<'_>) -> Result<(), Error>;
-
-/// As [`simulate`], for operations after each of which the cluster settles.
-pub(super) fn simulate_steps(view: &View, steps: &[Edit<'_>]) -> Result<(Outlook, View), Error> {
-    let failed = |error: what_if::Error| forecast::failed(&error);
-    let mut trial = forecast::trial(view.cib.clone()).map_err(failed)?;
-
-    for step in steps {
-        let mut store = MemoryStore(trial.cib().clone());
-        step(&mut Env::new(&Paths::default(), &mut store, &mut Vec::new()))?;
-        trial.replace(store.0);
-        trial.settle(Default::default()).map_err(failed)?;
-    }
-
-    let after = View::new(trial.cib().clone(), Default::default())?;
-    let outlook = trial.finish(Scenario::default()).map_err(failed)?;
     if !outlook.found.is_settled || !outlook.found.fenced.is_empty() {
         return Err(Obstacle::Unstable.into());
     }

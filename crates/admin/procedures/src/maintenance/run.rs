@@ -328,11 +328,7 @@ impl<'a> Run<'a> {
                     && !self.record.drained.iter().any(|it| it == node),
             };
 
-            if !preferences.is_empty() {
-                steering::set(env, &preferences)?;
-            }
-            let outcome = withdrawal.run(env);
-            outcome.and(steering::set(env, &[]))?;
+            steering::during(env, &preferences, |env| withdrawal.run(env))?;
         } else {
             set_maintenance(env, true)?;
         }

@@ -77,10 +77,25 @@ fn disturbs_no_more(steered: &Outlook, plain: &Outlook) -> bool {
 }
 
 fn steered(view: &View, node: &str, preferences: &[(String, String)]) -> Result<(Outlook, View), Error> {
-    drain::simulate_steps(
-        view,
-        &[&|env| set(env, preferences), &|env| drain::set_standby(env, node, true), &|env| set(env, &[])],
-    )
+    drain::simulate(view, |env| {
+        during(env, preferences, |env| {
+            drain::set_standby(env, node, true)?;
+            Ok(env.store.wait_idle(None)?)
+        })
+    })
+}
+
+/// Runs a drain under these preferences, and removes them whatever its outcome.
+pub(super) fn during(
+    env: &mut Env<'_>,
+    preferences: &[(String, String)],
+    drain: impl FnOnce(&mut Env<'_>) -> Result<(), Error>,
+) -> Result<(), Error> {
+    if !preferences.is_empty() {
+        set(env, preferences)?;
+    }
+    let outcome = drain(env);
+    outcome.and(set(env, &[]))
 }
 
 /// Replaces the constraints, including any that an interrupted run has left.

@@ -4,6 +4,7 @@
 //! first state and the last.
 
 mod command;
+mod definitions;
 pub mod detection;
 mod doubts;
 mod error;
@@ -22,6 +23,7 @@ use std::sync::Arc;
 use base::iso8601::Zone;
 use cib_model::text::op_key;
 pub use command::{Args, Programs, main};
+pub use definitions::{Definitions, redefined};
 pub use doubts::{Doubt, Unknown};
 pub use error::Error;
 use passing::Passing;

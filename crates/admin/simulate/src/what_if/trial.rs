@@ -3,19 +3,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use base::Task;
 use base::iso8601::Zone;
 use cib_model::nvset::{self, SetKind};
 use cib_model::resource::Resource;
-use cib_model::{constraint, vip};
-use scheduler::{ClusterState, Settings};
+use cib_model::{constraint, status as cib_status, vip};
+use scheduler::{ClusterState, Role, Settings};
 use xml::Document;
 
 use super::{
-    Change, Error, Injections, Kind, LiveQuorum, Passing, Prediction, Scenario, Until, keeps_quorum,
-    node_named, places, play, predict_after, primitive_states, resource_named, text,
+    Change, Error, Injections, Kind, LiveQuorum, Passing, Places, Prediction, Scenario, Until, keeps_quorum,
+    node_named, places, play, predict_after, primitive_states, redefined, resource_named, text,
 };
 use crate::ties::{self, Untied};
-use crate::writers::Writers;
+use crate::writers::{self, Writers};
 
 #[derive(Debug)]
 pub struct Trial {
@@ -108,7 +109,17 @@ impl Trial {
 
     /// Continues with a changed CIB.
     pub fn replace(&mut self, cib: Document) {
-        self.state = cib;
+        let former = std::mem::replace(&mut self.state, cib);
+        let failed = failed_resources(&former);
+        if failed.is_empty() {
+            return;
+        }
+
+        // The cluster forgets the failures of a resource whose definition has changed, and a simulated transition does not.
+        let redefined = redefined(&former, &self.state, &self.options);
+        if failed.iter().any(|(id, _)| redefined.contains_key(*id)) {
+            self.clear_failures(|id, node| redefined.contains_key(id) && failed.contains(&(id, node)));
+        }
     }
 
     /// Injects the events and runs all resulting transitions.
@@ -134,7 +145,14 @@ impl Trial {
         let mut played = play(cib, injections, &mut self.writers, until, &self.options)?;
         self.state = Arc::unwrap_or_clone(played.state);
         self.fenced.extend(played.fenced);
-        let is = places(&self.cluster());
+        let cluster = self.cluster();
+        let is = places(&cluster);
+        if until == Until::Idle {
+            for (resource, from, to) in switchovers(&was, &is) {
+                writers::pass_on_score(&cluster, &mut self.state, resource, from, to);
+            }
+        }
+
         for (resource, nodes) in was {
             let is_gone = |node: &String| is.get(&resource).is_none_or(|nodes| !nodes.contains_key(node));
             played
@@ -304,6 +322,32 @@ impl Trial {
         let left_running = self.left_running;
         Ok(Outlook { scenario, found, protection, left_running, helpers, untied, deleted_constraints })
     }
+}
+
+/// Each resource whose primary has been demoted and keeps running, with that node and the node of the new primary.
+fn switchovers<'a>(was: &'a Places, is: &'a Places) -> Vec<(&'a str, &'a str, &'a str)> {
+    let mut found = Vec::new();
+    for (resource, present) in is {
+        let was_primary = |node: &str| was.get(resource).and_then(|on| on.get(node)) == Some(&Role::Promoted);
+        let demoted = present.iter().filter(|(node, role)| **role != Role::Promoted && was_primary(node));
+        let promoted = present.iter().filter(|(node, role)| **role == Role::Promoted && !was_primary(node));
+        found.extend(demoted.zip(promoted).map(|((from, _), (to, _))| (&**resource, &**from, &**to)));
+    }
+    found
+}
+
+/// Each primitive with each node on which its start or monitor has failed.
+fn failed_resources(cib: &Document) -> BTreeSet<(&str, &str)> {
+    let mut failed = BTreeSet::new();
+    for node in cib_status::nodes(cib) {
+        for history in node.histories() {
+            let mut failures = history.records().filter(|it| it.is_last_failure());
+            if failures.any(|it| matches!(it.task(), Some(Task::Start | Task::Monitor))) {
+                failed.extend(history.id().zip(node.name()));
+            }
+        }
+    }
+    failed
 }
 
 fn deleted_constraints(before: &Document, after: &Document) -> Vec<String> {
