@@ -365,7 +365,7 @@ fn a_run_tolerates_old_problems_and_fails_at_a_new_one() {
 
     // The command damages only the last node, so no later drain would notice it.
     let work = "--allow-stop web --timeout 15 --run 'hostname | grep nodo2 || rm -r /run/app'";
-    fails(&c, &format!("{ROLLING} {work}"), "app has no node to fail over to (start failed on nodo1");
+    fails(&c, &format!("{ROLLING} {work}"), "app cannot fail over (start of app failed on nodo1");
     assert_eq!(progress(&c)["done"][0], "nodo2.example.com");
     c.ok("nodo2", "test -e /run/app/state");
 }

@@ -16,6 +16,9 @@ use xml::Document;
 
 use super::Obstacle;
 
+/// The most blocks of the status that a refusal quotes.
+const NAMED_MAX: usize = 3;
+
 pub(crate) struct View {
     pub cib: Document,
     pub state: ClusterState,
@@ -133,7 +136,15 @@ impl View {
         self.node(node).is_ok_and(is_in_standby)
     }
 
-    /// The `drained` nodes may be in standby, with the loss of redundancy that follows from it.
+    /// The verdict of `relevo status` on this CIB of the running cluster, in its words.
+    fn diagnosis(&self) -> Result<Health, Error> {
+        let cib = snapshot::secrets::masked(self.cib.clone().into());
+        let schedule = scheduler::schedule(cib, &verify::scheduler_options());
+        Ok(snapshot::live::diagnosed_health(&schedule.map_err(|error| forecast::failed(&error))?))
+    }
+
+    /// The status finds no problem, and all nodes can take resources. The `drained` nodes may be in standby, with the loss of
+    /// redundancy that follows from it.
     pub fn require_healthy(
         &self,
         drained: &[String],
@@ -146,12 +157,16 @@ impl View {
         let has_standby = drained.iter().any(|node| self.is_in_standby(node));
         let is_excused =
             |it: &Problem| has_standby && it.level == Level::Degraded && it.origin == Origin::Expected;
-        let mut health = self.health.clone();
-        health.problems.retain(|it| it.level > Level::Ok && !is_excused(it) && !is_tolerated(it));
-        if !health.problems.is_empty() {
-            return Err(Obstacle::Unhealthy { summary: health.summary() }.into());
+        let is_obstacle = |it: &Problem| it.level > Level::Ok && !is_excused(it) && !is_tolerated(it);
+        let health = self.diagnosis()?;
+        if let Some(level) = health.problems.iter().filter(|it| is_obstacle(it)).map(|it| it.level).max() {
+            let blocks = health.blocks_of(is_obstacle);
+            let named: Vec<String> = blocks.iter().take(NAMED_MAX).map(|it| it.summary()).collect();
+            let summary = format!("{}: {}", level.name(), named.join("; "));
+            return Err(Obstacle::Unhealthy { summary }.into());
         }
 
+        // A node that an administrator has taken out of service is no fault, but the plan counts on it.
         for node in self.members() {
             self.require_online(&node)?;
             if !drained.contains(&node) || self.node(&node)?.maintenance {
