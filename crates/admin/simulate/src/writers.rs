@@ -160,6 +160,10 @@ impl Writers {
         }
     }
 
+    pub fn has_late_writes(&self) -> bool {
+        !self.late.is_empty()
+    }
+
     /// Lets the delays pass. Returns whether any write was waiting.
     pub fn catch_up(&mut self, cib: &mut Arc<Document>) -> bool {
         let late = std::mem::take(&mut self.late);
@@ -187,8 +191,11 @@ impl Writers {
 /// their primary first, and with the old scores the role would seem to move back.
 pub(crate) fn pass_on_score(state: &ClusterState, cib: &mut Document, resource: &str, from: &str, to: &str) {
     let name = format!("master-{resource}");
-    let score = |node| state.node_state(state.config.node_named(node)?).attribute(&name)?.parse::<Score>().ok();
-    if let Some((former, successor)) = score(from).zip(score(to)).filter(|(former, successor)| former > successor) {
+    let score =
+        |node| state.node_state(state.config.node_named(node)?).attribute(&name)?.parse::<Score>().ok();
+    if let Some((former, successor)) =
+        score(from).zip(score(to)).filter(|(former, successor)| former > successor)
+    {
         set_transient(cib, from, &name, Some(&successor.to_string()));
         set_transient(cib, to, &name, Some(&former.to_string()));
     }

@@ -207,8 +207,13 @@ impl Move {
     }
 
     /// Checks where the resource runs now, and returns the node from which the resource must be banned as well.
-    fn check_source(&self, doc: &Document, destination: &str) -> Result<Option<String>, Error> {
-        let roles = State::of(doc).active(&self.id);
+    fn check_source(
+        &self,
+        doc: &Document,
+        state: &State,
+        destination: &str,
+    ) -> Result<Option<String>, Error> {
+        let roles = state.active(&self.id);
         let is_strict = self.rules == Rules::Pcs;
         // Any instance of a clone may move; but once an instance is promoted, that one is meant.
         let by_role = self.promoted_only || ((is_strict || self.is_forced) && !roles.promoted.is_empty());
@@ -286,7 +291,7 @@ fn constrain(env: &mut Env<'_>, request: &Move, verb: Verb) -> Result<String, Er
             .map_or_else(|| request.current_node(doc, verb), Ok)
             .map_err(Error::Failed)?;
         if verb == Verb::Move && request.node.is_some() {
-            let source = request.check_source(doc, &node)?;
+            let source = request.check_source(doc, &State::of(doc), &node)?;
             placement::bring(doc, &request.placement(doc, &node));
             if let Some(source) = source {
                 request.ban_from(env, doc, &source);
@@ -384,7 +389,8 @@ pub fn move_autoclean(env: &mut Env<'_>, request: &MoveAutoclean) -> Result<(), 
     let arrived = env.load()?;
 
     // If the resource could not move, the constraint is useless. If it would move back, the user must decide.
-    if plan.is_done(&arrived) && !plan.stays(&arrived)? {
+    let roles = plan.roles(&arrived);
+    if plan.is_done(&roles) && !plan.stays(&arrived, &roles)? {
         return Err(plan.would_not_stay(true));
     }
     env.change(|_, doc| {
@@ -408,11 +414,12 @@ fn plan_move<'a>(
         ..Move::default()
     };
     env.settle(step.check(before, Verb::Move))?;
-    let from = check_movable(before, id)?;
+    let state = State::of(before);
+    let from = check_movable(&state, id)?;
     let mut moved = before.clone();
     let constraint = match node {
         Some(node) => {
-            step.check_source(before, node)?;
+            step.check_source(before, &state, node)?;
             placement::bring(&mut moved, &step.placement(before, node))
         }
         None => placement::ban(&mut moved, &step.placement(before, &step.current_node(before, Verb::Move)?)),
@@ -423,8 +430,7 @@ fn plan_move<'a>(
 }
 
 /// Returns where the resource runs.
-fn check_movable(doc: &Document, id: &str) -> Result<Roles, Error> {
-    let state = State::of(doc);
+fn check_movable(state: &State, id: &str) -> Result<Roles, Error> {
     if !state.is_managed(id) {
         return Err(Error::failed(ResourceReport::Unmanaged { resource_id: id.into() }));
     }
@@ -447,8 +453,8 @@ impl TemporaryMove<'_> {
         State::of(doc).working(&self.request.id)
     }
 
-    fn is_done(&self, doc: &Document) -> bool {
-        has_moved(&self.from, &self.roles(doc), self.request.node.as_deref())
+    fn is_done(&self, roles: &Roles) -> bool {
+        has_moved(&self.from, roles, self.request.node.as_deref())
     }
 
     fn remove_constraint(&self, doc: &mut Document) {
@@ -458,14 +464,14 @@ impl TemporaryMove<'_> {
         }
     }
 
-    /// Whether the resource stays in place once the constraint is removed; in strict mode, all other resources too.
-    fn stays(&self, doc: &Document) -> Result<bool, Error> {
+    /// Whether the resource keeps the `roles` that it has in `doc` once the constraint is removed; in strict mode, all other resources too.
+    fn stays(&self, doc: &Document, roles: &Roles) -> Result<bool, Error> {
         let mut released = doc.clone();
         self.remove_constraint(&mut released);
-        if self.request.strict {
-            return Ok(changing(&released)?.is_empty());
+        if changing(&released)?.is_empty() {
+            return Ok(true);
         }
-        Ok(self.roles(doc).serving() == self.roles(&settled(&released)?).serving())
+        Ok(!self.request.strict && roles.serving() == self.roles(&settled(&released)?).serving())
     }
 
     fn simulate(&self, moved: &Document) -> Result<(), Error> {
@@ -483,12 +489,13 @@ impl TemporaryMove<'_> {
             }
         }
         let arrived = settled(moved)?;
-        if !self.is_done(&arrived) {
+        let roles = self.roles(&arrived);
+        if !self.is_done(&roles) {
             let constraint_ids = self.obstacles(moved)?;
             return Err(Error::failed(MoveReport::WouldNotMove { resource_id, constraint_ids }));
         }
         // Agents update their promotion scores when roles change, so the result cannot be predicted for promoted resources.
-        if self.from.promoted.is_empty() && !self.stays(&arrived)? {
+        if self.from.promoted.is_empty() && !self.stays(&arrived, &roles)? {
             return Err(self.would_not_stay(false));
         }
         Ok(())
@@ -504,7 +511,7 @@ impl TemporaryMove<'_> {
                     doc.remove(constraint);
                 }
             }
-            settled(&doc).map(|doc| self.is_done(&doc))
+            settled(&doc).map(|doc| self.is_done(&self.roles(&doc)))
         };
         let mut ids = Forecast::of(moved)?.placement_constraints(&self.request.id);
         ids.retain(|id| *id != self.constraint);

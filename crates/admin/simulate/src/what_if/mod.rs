@@ -131,15 +131,16 @@ pub fn predict(
     let options = Settings { now_s, zone, ..Settings::default() };
     scheduler::check_input(before)?;
     let cluster = ClusterState::read(before.clone(), &options);
-    predict_after(Passing::default(), Writers::default(), &cluster, cib, scenario, &options)
+    predict_after(Passing::default(), Writers::default(), &cluster, Arc::new(cib), None, scenario, &options)
 }
 
-/// As [`predict`], when `earlier` actions have led from `cluster` to `cib`.
+/// As [`predict`], when `earlier` actions have led from `cluster` to `cib`. `idle` is as in [`Played`].
 fn predict_after(
     earlier: Passing,
     mut writers: Writers,
     cluster: &ClusterState,
-    mut cib: Document,
+    mut cib: Arc<Document>,
+    idle: Option<Schedule>,
     scenario: &Scenario,
     options: &Settings,
 ) -> Result<Prediction, Error> {
@@ -152,12 +153,23 @@ fn predict_after(
     let away: Vec<String> = scenario.lost.iter().filter_map(is_away).collect();
     places_before.values_mut().for_each(|on| on.retain(|node, _| !away.contains(node)));
     scheduler::check_input(&cib)?;
-    remote::keep_down(&mut cib, cluster, &scenario.lost);
-    let cib = Arc::new(cib);
-    let injections = injections(&ClusterState::read(cib.clone(), options), scenario)?;
-    let mut played = play(cib, injections, &mut writers, Until::Rest, options)?;
+
+    let has_events = !scenario.lost.is_empty() || !scenario.failed.is_empty();
+    let mut played = if has_events {
+        remote::keep_down(Arc::make_mut(&mut cib), cluster, &scenario.lost);
+        let injections = injections(&ClusterState::read(cib.clone(), options), scenario)?;
+        play(cib, injections, &mut writers, Until::Rest, options)?
+    } else if idle.is_some() && !writers.has_late_writes() {
+        Played { is_settled: true, idle, ..Played::nothing(cib) }
+    } else {
+        play(cib, Injections::default(), &mut writers, Until::Rest, options)?
+    };
     played.passing.extend(earlier);
-    let decision = schedule(played.state, options)?;
+
+    let decision = match played.idle {
+        Some(idle) => idle,
+        None => schedule(played.state, options)?,
+    };
     let mut places_after = places(&decision.state);
     // Resources on a lost node are down, even if that node cannot be fenced.
     let is_lost = |name: &str| {
@@ -262,6 +274,23 @@ struct Played {
     fenced: Vec<String>,
     passing: Passing,
     is_settled: bool,
+    /// Where the resources were before the first transition.
+    first_places: Option<Places>,
+    /// The schedule for `state`, if it has no action at all.
+    idle: Option<Schedule>,
+}
+
+impl Played {
+    fn nothing(state: Arc<Document>) -> Played {
+        Played {
+            state,
+            fenced: Vec::new(),
+            passing: Passing::default(),
+            is_settled: false,
+            first_places: None,
+            idle: None,
+        }
+    }
 }
 
 /// How long a simulation runs.
@@ -282,8 +311,7 @@ fn play(
 ) -> Result<Played, Error> {
     let Settings { now_s, zone, sanitized, .. } = *options;
     let mut request = Request { injections, zone, sanitized, quiet: true, ..Request::full(now_s, None) };
-    let mut played =
-        Played { state: cib, fenced: Vec::new(), passing: Passing::default(), is_settled: false };
+    let mut played = Played::nothing(cib);
     let mut was_incomplete = false;
     for _ in 0..TRANSITIONS_MAX {
         let run = run_shared(played.state.clone(), &request)?;
@@ -293,6 +321,7 @@ fn play(
         }
         request.injections = Injections::default();
         let (Some(schedule), Some(mut output)) = (run.decided, run.output) else { break };
+        played.first_places.get_or_insert_with(|| places(&schedule.state));
         let did = note_actions(&schedule, &mut played.fenced, &mut played.passing);
         remote::record_fencing(&mut output, &schedule, now_s);
         writers.follow(&schedule.state, executed(&schedule), &mut output);
@@ -305,6 +334,7 @@ fn play(
                 continue;
             }
             played.is_settled = true;
+            played.idle = schedule.graph.actions.is_empty().then_some(schedule);
             break;
         }
     }

@@ -1,14 +1,14 @@
 //! A copy of the cluster to which changes are applied one after another. Every preview is the result of one.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use base::Task;
 use base::iso8601::Zone;
 use cib_model::nvset::{self, SetKind};
 use cib_model::resource::Resource;
 use cib_model::{constraint, status as cib_status, vip};
-use scheduler::{ClusterState, Role, Settings};
+use scheduler::{ClusterState, Role, Schedule, Settings};
 use xml::Document;
 
 use super::{
@@ -21,13 +21,34 @@ use crate::writers::{self, Writers};
 #[derive(Debug)]
 pub struct Trial {
     /// The state in which the cluster settles without any change.
-    before: Arc<Document>,
-    state: Document,
+    before: Arc<Stage>,
+    state: Arc<Stage>,
+    /// The schedule for `state`, if it is known to have no action. Most of the time of a preview goes into scheduling.
+    idle: Option<Schedule>,
     options: Settings,
     passing: Passing,
     writers: Writers,
     fenced: Vec<String>,
     left_running: Vec<(String, String)>,
+}
+
+/// A CIB, which is read at most once.
+#[derive(Debug)]
+struct Stage {
+    cib: Arc<Document>,
+    cluster: OnceLock<Arc<ClusterState>>,
+}
+
+impl Stage {
+    /// A schedule without actions has read it already.
+    fn of(cib: Arc<Document>, idle: Option<&Schedule>) -> Arc<Stage> {
+        let cluster = idle.map_or_else(OnceLock::new, |idle| Arc::new(idle.state.clone()).into());
+        Arc::new(Stage { cib, cluster })
+    }
+
+    fn cluster(&self, options: &Settings) -> Arc<ClusterState> {
+        self.cluster.get_or_init(|| Arc::new(ClusterState::read(self.cib.clone(), options))).clone()
+    }
 }
 
 /// The result of a trial.
@@ -88,9 +109,11 @@ impl Trial {
 
     fn with_writers(cib: Document, options: Settings, mut writers: Writers) -> Result<Trial, Error> {
         let played = play(Arc::new(cib), Injections::default(), &mut writers, Until::Rest, &options)?;
+        let state = Stage::of(played.state, played.idle.as_ref());
         Ok(Trial {
-            state: Document::clone(&played.state),
-            before: played.state,
+            before: state.clone(),
+            state,
+            idle: played.idle,
             options,
             passing: Passing::default(),
             writers,
@@ -100,23 +123,29 @@ impl Trial {
     }
 
     pub fn cib(&self) -> &Document {
-        &self.state
+        &self.state.cib
     }
 
-    pub fn cluster(&self) -> ClusterState {
-        ClusterState::read(self.state.clone(), &self.options)
+    pub fn cluster(&self) -> Arc<ClusterState> {
+        self.state.cluster(&self.options)
+    }
+
+    fn set(&mut self, cib: Document) {
+        self.state = Stage::of(Arc::new(cib), None);
+        self.idle = None;
     }
 
     /// Continues with a changed CIB.
     pub fn replace(&mut self, cib: Document) {
-        let former = std::mem::replace(&mut self.state, cib);
+        let former = self.state.cib.clone();
+        self.set(cib);
         let failed = failed_resources(&former);
         if failed.is_empty() {
             return;
         }
 
         // The cluster forgets the failures of a resource whose definition has changed, and a simulated transition does not.
-        let redefined = redefined(&former, &self.state, &self.options);
+        let redefined = redefined(&former, self.cib(), &self.options);
         if failed.iter().any(|(id, _)| redefined.contains_key(*id)) {
             self.clear_failures(|id, node| redefined.contains_key(id) && failed.contains(&(id, node)));
         }
@@ -140,16 +169,25 @@ impl Trial {
     }
 
     fn run(&mut self, injections: Injections, until: Until) -> Result<(), Error> {
-        let cib = Arc::new(self.state.clone());
-        let was = places(&ClusterState::read(cib.clone(), &self.options));
-        let mut played = play(cib, injections, &mut self.writers, until, &self.options)?;
-        self.state = Arc::unwrap_or_clone(played.state);
+        let awaits_writes = until == Until::Rest && self.writers.has_late_writes();
+        if self.idle.is_some() && !injections.any() && !awaits_writes {
+            return Ok(());
+        }
+
+        let before_events = injections.any().then(|| places(&self.cluster()));
+        let mut played = play(self.state.cib.clone(), injections, &mut self.writers, until, &self.options)?;
+        let was = before_events.or(played.first_places).unwrap_or_default();
+        self.state = Stage::of(played.state, played.idle.as_ref());
+        self.idle = played.idle;
         self.fenced.extend(played.fenced);
+
         let cluster = self.cluster();
         let is = places(&cluster);
         if until == Until::Idle {
             for (resource, from, to) in switchovers(&was, &is) {
-                writers::pass_on_score(&cluster, &mut self.state, resource, from, to);
+                let mut cib = self.cib().clone();
+                writers::pass_on_score(&cluster, &mut cib, resource, from, to);
+                self.set(cib);
             }
         }
 
@@ -175,15 +213,17 @@ impl Trial {
     /// # Errors
     /// As [`Trial::settle`].
     pub fn leave(&mut self, nodes: Vec<String>, has_quorum: bool) -> Result<(), Error> {
-        let states = self.state.root_element().child("status").into_iter().flat_map(|all| all.children());
+        let mut cib = self.cib().clone();
+        let states = cib.root_element().child("status").into_iter().flat_map(|all| all.children());
         let leaving = states.filter(|state| nodes.iter().any(|node| state.attr("uname") == Some(node)));
         for state in leaving.map(|state| state.id()).collect::<Vec<_>>() {
             // A transient attribute disappears when the node leaves.
-            let own = self.state.child(state, "transient_attributes");
-            let own = own.unwrap_or_else(|| self.state.append(state, "transient_attributes"));
-            let set = self.state.append_with(own, SetKind::Instance.element(), &[("id", "leaving")]);
-            nvset::append_pair(&mut self.state, set, "leaves", "standby", "on");
+            let own = cib.child(state, "transient_attributes");
+            let own = own.unwrap_or_else(|| cib.append(state, "transient_attributes"));
+            let set = cib.append_with(own, SetKind::Instance.element(), &[("id", "leaving")]);
+            nvset::append_pair(&mut cib, set, "leaves", "standby", "on");
         }
+        self.set(cib);
         self.settle(Injections::default())?;
         let cluster = self.cluster();
         for (rsc, observed) in primitive_states(&cluster).filter(|(_, observed)| !observed.managed) {
@@ -222,8 +262,9 @@ impl Trial {
                 observed.active_on.iter().map(|node| (rsc.configured_id().as_str(), cluster.node_name(*node)))
             })
             .collect();
+        let mut cib = self.cib().clone();
         let mut forgotten = Vec::new();
-        for state in self.state.root_element().child("status").into_iter().flat_map(|all| all.children()) {
+        for state in cib.root_element().child("status").into_iter().flat_map(|all| all.children()) {
             let node = state.attr("uname").unwrap_or_default();
             for element in state.descendants() {
                 let is_history = element.name() == "lrm_resource";
@@ -237,7 +278,8 @@ impl Trial {
                 }
             }
         }
-        forgotten.into_iter().for_each(|element| self.state.remove(element));
+        forgotten.into_iter().for_each(|element| cib.remove(element));
+        self.set(cib);
     }
 
     /// Cleans up a resource together with its group or clone, or all resources.
@@ -263,14 +305,17 @@ impl Trial {
             let all = cib.root_element().path(&["configuration", "constraints"]).into_iter();
             all.flat_map(|all| all.children()).map(|one| (one.id(), cib.node_to_text(one.id()))).collect()
         };
-        let known: BTreeSet<String> = constraints(&self.state).into_iter().map(|(_, text)| text).collect();
-        self.state = moved;
+        let known: BTreeSet<String> = constraints(self.cib()).into_iter().map(|(_, text)| text).collect();
+        self.set(moved);
         self.wait()?;
-        for (id, text) in constraints(&self.state) {
+
+        let mut cib = self.cib().clone();
+        for (id, text) in constraints(&cib) {
             if !known.contains(&text) {
-                self.state.remove(id);
+                cib.remove(id);
             }
         }
+        self.set(cib);
         Ok(())
     }
 
@@ -283,7 +328,7 @@ impl Trial {
         mut scenario: Scenario,
         live: Option<LiveQuorum<'_>>,
     ) -> Result<Outlook, Error> {
-        scheduler::check_input(&self.state)?;
+        scheduler::check_input(self.cib())?;
         let cluster = self.cluster();
         for name in &mut scenario.lost {
             *name = node_named(&cluster, name)?.to_string();
@@ -297,22 +342,29 @@ impl Trial {
     /// # Errors
     /// Also if a node or resource does not exist.
     pub fn finish(self, scenario: Scenario) -> Result<Outlook, Error> {
-        scheduler::check_input(&self.state)?;
+        scheduler::check_input(self.cib())?;
         let lacking =
             |cluster: &ClusterState| status::protection(cluster).filter(|found| found.remedy.is_some());
-        let before = ClusterState::read(self.before.clone(), &self.options);
+        let before = self.before.cluster(&self.options);
         let after = self.cluster();
         let was_lacking = lacking(&before);
         // A fencing problem is relevant if a node is lost, or if the change has introduced it.
         let protection =
             lacking(&after).filter(|lacks| !scenario.lost.is_empty() || was_lacking.as_ref() != Some(lacks));
-        let helpers = &vip::helpers(&self.before) | &vip::helpers(&self.state);
-        let deleted_constraints = deleted_constraints(&self.before, &self.state);
+        let helpers = &vip::helpers(&self.before.cib) | &vip::helpers(self.cib());
+        let deleted_constraints = deleted_constraints(&self.before.cib, self.cib());
         let were_untied = ties::untied_in(&before);
         let mut untied = ties::untied_in(&after);
 
-        let mut found =
-            predict_after(self.passing, self.writers, &before, self.state, &scenario, &self.options)?;
+        let mut found = predict_after(
+            self.passing,
+            self.writers,
+            &before,
+            self.state.cib.clone(),
+            self.idle,
+            &scenario,
+            &self.options,
+        )?;
         found.fenced.splice(0..0, self.fenced);
         let is_left = |resource: &String| self.left_running.iter().any(|(left, _)| left == resource);
         found.changes.retain(|change| !(change.kind == Kind::Stop && is_left(&change.resource)));
