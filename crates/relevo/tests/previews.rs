@@ -5,10 +5,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::common::dice::Dice;
-use crate::common::{Cluster, WAIT_TIMEOUT, cluster};
+use crate::common::{Cluster, WAIT_TIMEOUT, cluster, ssh};
 use crate::web_previews::{Session, finished_actions, sessions};
 
 const COMMANDS: usize = 200;
+/// A rolling run takes as long as twenty other commands, so one is due only this often.
+const ROLLING_PERIOD: usize = 60;
 const NODES: [&str; 3] = ["nodo1.example.com", "nodo2.example.com", "nodo3.example.com"];
 /// The primitives whose operations are compared. A preview omits the helpers of a virtual IP.
 const PRIMITIVES: [&str; 11] =
@@ -22,14 +24,14 @@ const SETUP: [&str; 13] = [
     "pcs constraint order cache-clone then web && pcs constraint order g then job",
     "pcs resource create db ocf:pacemaker:Stateful promotable && pcs resource create front ocf:pacemaker:Dummy",
     "pcs constraint colocation add front with Promoted db-clone && pcs constraint order promote db-clone then front",
-    "pcs resource create gw ocf:pacemaker:ping host_list=127.0.0.1 attempts=1 dampen=3s clone",
+    "pcs resource create gw ocf:pacemaker:ping host_list=127.0.0.1 attempts=1 dampen=1s clone",
     "pcs resource create addr ocf:pacemaker:Dummy && pcs constraint location addr prefers nodo3.example.com=50",
     "pcs constraint location addr rule score=-INFINITY 'not_defined pingd or pingd lte 0'",
     "relevo vip add 172.31.0.100 --check /bin/true --yes",
     "pcs constraint colocation add web with vip",
 ];
 /// How long after the stop of `gw` its attribute has gone.
-const ATTRIBUTE_DELAY: Duration = Duration::from_secs(4);
+const ATTRIBUTE_DELAY: Duration = Duration::from_millis(1_500);
 
 /// A resource, `start`, `stop` or `promote`, and a node.
 type Operations = BTreeSet<(String, String, String)>;
@@ -62,6 +64,19 @@ impl Command {
 struct Withdrawn {
     resource: Option<&'static str>,
     node: Option<&'static str>,
+}
+
+/// A rolling run, once what it needs has been returned to service.
+fn toward_rolling(dice: &mut Dice, withdrawn: &mut Withdrawn, runs: &mut usize) -> Command {
+    if let Some(id) = withdrawn.resource.take() {
+        return Command::of(dice, format!("resource enable {id}"), None);
+    }
+    if let Some(node) = withdrawn.node.take() {
+        return Command::of(dice, format!("node unstandby {node}"), None);
+    }
+
+    *runs += 1;
+    Command::with_dry_run("relevo rolling --run true --settle 3".into(), "--yes")
 }
 
 fn random(dice: &mut Dice, withdrawn: &mut Withdrawn, round: usize) -> Command {
@@ -181,6 +196,15 @@ fn unknown(preview: &str) -> BTreeSet<&str> {
     sentences.flat_map(|(subject, _)| words(subject)).filter(|word| PRIMITIVES.contains(word)).collect()
 }
 
+/// How often the plan of a rolling run interrupts each service that has one instance.
+fn interruptions(preview: &str) -> impl Iterator<Item = (&str, usize)> {
+    let lines = preview.lines().skip_while(|line| *line != "Planned interruptions:");
+    let counts = lines.filter_map(|line| line.trim().split_once(": "));
+    counts
+        .filter(|(id, _)| !["cache", "db", "gw"].contains(id))
+        .map(|(id, count)| (id, count.parse().unwrap()))
+}
+
 struct Run<'a> {
     c: &'a Cluster,
     web: Session<'a>,
@@ -189,6 +213,8 @@ struct Run<'a> {
     doubtful: usize,
     effective: usize,
     mistaken: usize,
+    /// The rolling runs that were not refused.
+    rolled: usize,
 }
 
 impl Run<'_> {
@@ -207,9 +233,10 @@ impl Run<'_> {
         all
     }
 
-    fn recorded(&self) -> Operations {
+    /// The operations since the previous command, once the cluster is idle.
+    fn recorded(&self) -> Vec<(String, String, String)> {
         self.c.ok("nodo1", "crm_resource --wait");
-        self.log().into_iter().skip(self.known).collect()
+        self.log().split_off(self.known)
     }
 
     fn configuration(&self) -> String {
@@ -254,20 +281,29 @@ impl Run<'_> {
 
         // An operation that comes later than this wait fails the next command.
         let expected = certain(announced(&preview));
-        let is_late = live::wait_until(WAIT_TIMEOUT, || self.recorded().is_superset(&expected)).is_none();
-        if !excused.is_empty() || self.recorded().iter().any(|(id, ..)| id == "gw") {
+        let mut recorded = Vec::new();
+        let has_all = || {
+            recorded = self.recorded();
+            expected.iter().all(|operation| recorded.contains(operation))
+        };
+        let is_late = live::wait_until(WAIT_TIMEOUT, has_all).is_none();
+        if recorded.iter().any(|(id, ..)| id == "gw") {
             std::thread::sleep(ATTRIBUTE_DELAY);
+            recorded = self.recorded();
         }
 
-        let recorded = self.recorded();
+        self.known += recorded.len();
         self.doubtful += usize::from(!excused.is_empty());
         self.effective += usize::from(!recorded.is_empty());
-        let recorded = certain(recorded);
-        if is_late || recorded != expected {
+        let is_miscounted = interruptions(&preview).any(|(id, count)| {
+            let stops = recorded.iter().filter(|(own, operation, _)| own == id && operation == "stop");
+            !excused.contains(id) && stops.count() != count
+        });
+        if is_late || is_miscounted || certain(recorded.iter().cloned().collect()) != expected {
             self.mistaken += 1;
             println!("MISTAKEN: {preview}\nannounced: {expected:?}\nrecorded: {recorded:?}");
         }
-        self.known = self.log().len();
+        self.rolled += usize::from(interruptions(&preview).next().is_some());
     }
 
     /// Undoes the latest command, on the command line or in the web UI.
@@ -283,7 +319,8 @@ impl Run<'_> {
 }
 
 fn previews_hold(seed: u64) {
-    let Some(c) = cluster("previews", 3) else { return };
+    let Some(c) = ssh::has_server().then(|| cluster("previews", 3)).flatten() else { return };
+    ssh::trust_first_node(&c, 3);
     for line in SETUP {
         c.ok("nodo1", line);
     }
@@ -291,29 +328,37 @@ fn previews_hold(seed: u64) {
         c.status().contains("Promoted:") && c.run("nodo1", "relevo status --check").0 == 0
     });
 
-    let mut run = Run { c: &c, web: sessions(&c)[0], known: 0, doubtful: 0, effective: 0, mistaken: 0 };
+    let mut run =
+        Run { c: &c, web: sessions(&c)[0], known: 0, doubtful: 0, effective: 0, mistaken: 0, rolled: 0 };
     c.ok("nodo1", "crm_resource --wait");
     run.known = run.log().len();
     let mut dice = Dice(seed);
     let mut withdrawn = Withdrawn::default();
+    let mut runs = 0;
 
     for round in 0..COMMANDS {
         println!("seed {seed}, command {round}");
         let (resource, node) = (withdrawn.resource, withdrawn.node);
-        let before = run.configuration();
-        run.check(&random(&mut dice, &mut withdrawn, round));
+        if runs < round.div_ceil(ROLLING_PERIOD).min(COMMANDS / ROLLING_PERIOD) {
+            run.check(&toward_rolling(&mut dice, &mut withdrawn, &mut runs));
+            continue;
+        }
 
-        if dice.pick(&[true, false, false, false]) && run.configuration() != before {
+        let command = random(&mut dice, &mut withdrawn, round);
+        let before = dice.pick(&[true, false, false, false]).then(|| run.configuration());
+        run.check(&command);
+        if let Some(before) = before.filter(|before| *before != run.configuration()) {
             run.undo(&mut dice);
             assert_eq!(run.configuration(), before);
             withdrawn = Withdrawn { resource, node };
         }
     }
 
-    let Run { doubtful, effective, mistaken, .. } = run;
+    let Run { doubtful, effective, mistaken, rolled, .. } = run;
     println!("{effective} commands had an effect, and {doubtful} previews were in doubt");
     assert_eq!(mistaken, 0, "these previews are marked MISTAKEN above");
     assert!(doubtful * 10 <= COMMANDS && effective * 2 >= COMMANDS);
+    assert_eq!(rolled, runs, "a rolling run was refused");
 }
 
 #[test]
@@ -322,4 +367,29 @@ fn each_preview_is_what_happens_and_an_undo_restores_the_configuration() {
     for seed in 1..=seeds {
         previews_hold(seed);
     }
+}
+
+#[test]
+fn an_undo_reverts_all_writes_of_a_command_and_none_of_another_between_them() {
+    let Some(c) = cluster("undo-interleaved", 2) else { return };
+    let configuration = || c.ok("nodo1", "cibadmin -Q -o configuration");
+    let before = configuration();
+
+    // `crm` opens a connection for each line.
+    let lines = "echo configure primitive first ocf:pacemaker:Dummy; \
+        timeout 30 sh -c 'until crm_resource --list-raw | grep -q first; do sleep 0.1; done'; \
+        pcs resource create other ocf:pacemaker:Dummy >&2; \
+        echo configure primitive second ocf:pacemaker:Dummy; echo resource stop CLUSTER_IP";
+    c.ok("nodo1", &format!("({lines}) | crm && crm_resource --wait"));
+
+    let history = sessions(&c)[0].request("manage/checkpoints", "").page;
+    let mut checkpoints =
+        history.split("do=undo&amp;checkpoint=").skip(1).map(|it| it.split('"').next().unwrap());
+    c.ok("nodo1", &format!("relevo undo {}", checkpoints.next().unwrap()));
+    let resources = c.ok("nodo1", "crm_resource --list-raw");
+    assert_eq!(Vec::from_iter(resources.lines()), ["CLUSTER_IP", "other"]);
+
+    c.ok("nodo1", &format!("relevo undo {}", checkpoints.next().unwrap()));
+    assert_eq!(configuration(), before);
+    assert!(c.ok("nodo1", "cibadmin -Q").contains("update-client=\"relevo undo\""));
 }

@@ -20,16 +20,35 @@ pub fn start_server() -> String {
     format!("mkdir -p /run/sshd && {} -f /root/sshd/config -E /var/log/sshd.log", server().display())
 }
 
+/// Whether the prerequisites of an SSH server are there.
+pub fn has_server() -> bool {
+    test_support::has_tools(&[server().to_str().unwrap(), "ssh"]) && test_support::has_root()
+}
+
 /// Hosts on which root can log in with [`ROOT_PASSWORD`]; `None` if a prerequisite is missing.
 pub fn machines_with_ssh(name: &str, nodes: u8) -> Option<Cluster> {
-    let server = server();
-    if !test_support::has_tools(&[server.to_str().unwrap(), "ssh"]) || !test_support::has_root() {
-        return None;
+    let c = has_server().then(|| machines(name, nodes))??;
+    for n in 1..=nodes {
+        c.ok(&format!("nodo{n}"), "systemctl stop pcsd && systemctl disable pcsd");
     }
-    let c = machines(name, nodes)?;
+    serve(&c, nodes);
+    Some(c)
+}
+
+/// Lets root of nodo1 log in to all hosts without a password.
+pub fn trust_first_node(c: &Cluster, nodes: u8) {
+    serve(c, nodes);
+    let key = c.ok(
+        "nodo1",
+        "mkdir -p /root/.ssh && echo StrictHostKeyChecking no >/root/.ssh/config && \
+         ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519 && cat /root/.ssh/id_ed25519.pub",
+    );
+    c.everywhere(&format!("mkdir -p /root/.ssh && echo '{}' >/root/.ssh/authorized_keys", key.trim()));
+}
+
+fn serve(c: &Cluster, nodes: u8) {
     let script = format!(
         r#"set -e
-        systemctl stop pcsd; systemctl disable pcsd
         echo root:{ROOT_PASSWORD} | chpasswd
         printf '#!/bin/sh\necho {ROOT_PASSWORD}\n' >/root/password; chmod 700 /root /root/password
         grep -q ^sshd: /etc/passwd || echo sshd:x:990:65534::/run/sshd:/usr/sbin/nologin >>/etc/passwd
@@ -43,7 +62,6 @@ pub fn machines_with_ssh(name: &str, nodes: u8) -> Option<Cluster> {
     for n in 1..=nodes {
         c.ok(&format!("nodo{n}"), &script);
     }
-    Some(c)
 }
 
 /// Applies the rule of `ufw limit ssh`, which rejects the sixth new connection from one source within 30 s.
