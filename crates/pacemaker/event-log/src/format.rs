@@ -542,7 +542,8 @@ mod tests {
         let [user, client, node] = ["ana", "cibadmin", "n1"].map(str::to_string);
         let changes =
             ["primitive web removed", "rsc_order o1 created", "vip: ip=10.0.0.7"].map(str::to_string);
-        let event = Event::Changed { user, client, node, changes: changes.to_vec(), connection: None, command: None };
+        let event =
+            Event::Changed { user, client, node, changes: changes.to_vec(), connection: None, command: None };
         let texts = Formatter::default().format(&Entry { at_ms: 0, event, is_late: false, id: None });
         let expected = "ana on n1 (cibadmin) changed: resource web removed, order constraint o1 created, vip: ip=10.0.0.7";
         assert_eq!(texts, expected);
@@ -609,7 +610,8 @@ mod tests {
             client,
             node,
             changes: vec!["primitive web created".into()],
-            connection: None, command: None,
+            connection: None,
+            command: None,
         };
         let texts = format_all([
             (0, operation("web", "stop", "n1", 20)),

@@ -344,7 +344,14 @@ mod tests {
     fn entries_round_trip_and_invalid_lines_are_skipped() {
         let changes = vec!["stonith-enabled=false".to_string()];
         let (user, client, node) = ("root".into(), "cibadmin".into(), "n1".into());
-        let event = Event::Changed { user, client, node, changes, connection: Some("c1".into()), command: Some("2a".into()) };
+        let event = Event::Changed {
+            user,
+            client,
+            node,
+            changes,
+            connection: Some("c1".into()),
+            command: Some("2a".into()),
+        };
         let entry = Entry { at_ms: 17, event, is_late: false, id: None };
         let line = entry.to_line();
         assert!(line.starts_with("{\"at_ms\":17,\"event\":\"changed\""), "{line}");

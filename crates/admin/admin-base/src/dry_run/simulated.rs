@@ -29,7 +29,8 @@ impl Simulated<'_> {
         operation: impl FnOnce(&mut Env<'_>) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let mut reports = Vec::new();
-        let (outcome, notes) = super::take(|| operation(&mut Env { force, ..Env::new(paths, &mut self, &mut reports) }));
+        let (outcome, notes) =
+            super::take(|| operation(&mut Env { force, ..Env::new(paths, &mut self, &mut reports) }));
         notes.refusal.map_or(outcome, Err)
     }
 }

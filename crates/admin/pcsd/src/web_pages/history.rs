@@ -95,7 +95,8 @@ impl<'a> History<'a> {
     }
 
     fn index_of(&self, checkpoint: &str) -> Option<usize> {
-        let is_meant = |it: &Version| it.name == checkpoint || it.aliases.iter().any(|name| name == checkpoint);
+        let is_meant =
+            |it: &Version| it.name == checkpoint || it.aliases.iter().any(|name| name == checkpoint);
         self.versions.iter().position(is_meant)
     }
 
@@ -182,13 +183,18 @@ impl<'a> History<'a> {
     /// Whether this checkpoint was written in the middle of a command.
     pub fn is_incomplete(&self, checkpoint: &str) -> bool {
         let Some(index) = self.index_of(checkpoint) else { return false };
-        self.commands.iter().any(|it| it.written.first().is_some_and(|last| *last < index) && index < it.start())
+        self.commands
+            .iter()
+            .any(|it| it.written.first().is_some_and(|last| *last < index) && index < it.start())
     }
 
     /// What restoring a checkpoint would revert.
     pub fn reverted_by(&self, checkpoint: &str) -> web::Reversal {
         let Some(index) = self.index_of(checkpoint) else { return web::Reversal::default() };
-        web::Reversal { steps: self.revisions(self.commands.iter(), index), is_halfway: self.is_incomplete(checkpoint) }
+        web::Reversal {
+            steps: self.revisions(self.commands.iter(), index),
+            is_halfway: self.is_incomplete(checkpoint),
+        }
     }
 }
 
@@ -200,7 +206,10 @@ fn logged_write(entry: &Entry) -> Option<(u64, Write<'_>)> {
         Some(command) => Name::Command { user, id: command.id },
         None => Name::Connection(connection.as_deref()?),
     };
-    Some((entry.id.as_ref()?.parse().ok()?, Write { client, name, purpose: command.and_then(|it| it.purpose) }))
+    Some((
+        entry.id.as_ref()?.parse().ok()?,
+        Write { client, name, purpose: command.and_then(|it| it.purpose) },
+    ))
 }
 
 /// Groups the versions by the commands that have written them. One of which the event log says nothing stands alone.
@@ -219,7 +228,8 @@ fn commands<'a>(versions: &[Version], log: &BTreeMap<u64, Write<'a>>) -> Vec<Com
         let continues_controller = |newer: &Command<'_>| {
             newer.start() == index && is_by_controller(index) && is_by_controller(index - 1)
         };
-        let is_same = |newer: &mut Command<'a>| !newer.names.is_disjoint(&own.names) || continues_controller(newer);
+        let is_same =
+            |newer: &mut Command<'a>| !newer.names.is_disjoint(&own.names) || continues_controller(newer);
         let same: Vec<Command<'a>> = commands.extract_if(.., is_same).collect();
         for newer in same {
             own.names.extend(newer.names);
@@ -236,7 +246,11 @@ fn commands<'a>(versions: &[Version], log: &BTreeMap<u64, Write<'a>>) -> Vec<Com
 }
 
 /// The logged writes that lead to a version from the one before it, oldest first.
-fn writes_of<'a>(version: &Version, older: Option<&Version>, log: &BTreeMap<u64, Write<'a>>) -> Vec<Write<'a>> {
+fn writes_of<'a>(
+    version: &Version,
+    older: Option<&Version>,
+    log: &BTreeMap<u64, Write<'a>>,
+) -> Vec<Write<'a>> {
     let Some(epoch) = version.epoch else { return Vec::new() };
     // An earlier cluster on this host, or a partition whose copy has lost, has used the same epochs.
     if log.get(&epoch).is_some_and(|write| write.client != version.client) {
@@ -387,7 +401,8 @@ mod tests {
     /// The resources without and with the command that follows a checkpoint.
     fn difference(history: &History<'_>, checkpoint: &str) -> Result<[String; 2], Error> {
         let (before, after) = history.difference_after(checkpoint).unwrap()?;
-        let ids = |cib: &Document| cib_model::resource::Resource::all(cib).map(|it| it.id().to_string()).collect();
+        let ids =
+            |cib: &Document| cib_model::resource::Resource::all(cib).map(|it| it.id().to_string()).collect();
         Ok([ids(&before), ids(&after)])
     }
 
@@ -401,7 +416,8 @@ mod tests {
         ];
         with_history(&writes, |history| {
             let page = history.page(0).page;
-            let expected = ["ana 1: primitive a removed, primitive b removed", "eva 2: primitive x created", "root"];
+            let expected =
+                ["ana 1: primitive a removed, primitive b removed", "eva 2: primitive x created", "root"];
             assert_eq!(rows(&page), expected);
             assert_eq!([page[0].purpose, page[1].purpose], [Some(Purpose::Undo), None]);
 

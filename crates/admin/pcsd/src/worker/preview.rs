@@ -226,6 +226,38 @@ mod tests {
         assert!(preview(Preview::NodeLoss("n9".into())).is_err());
     }
 
+    #[test]
+    fn the_move_of_a_promoted_role_is_played_to_its_end() {
+        let clone = "<clone id='c'><meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/>\
+            </meta_attributes><primitive id='db' class='ocf' provider='pacemaker' type='Stateful'/></clone></resources>";
+        let mut text = CIB.replace("</resources>", clone);
+        for (node, score) in [(1, 10), (2, 5)] {
+            let state =
+                format!("uname='n{node}' in_ccm='true' crmd='online' join='member' expected='member'");
+            let scored = format!(
+                "{state}><transient_attributes id='{node}'><instance_attributes id='s{node}'>\
+                 <nvpair id='v{node}' name='master-db' value='{score}'/></instance_attributes></transient_attributes></node_state>"
+            );
+            text = text.replace(&format!("{state}/>"), &scored);
+        }
+
+        let (paths, mut reports) = (Paths::default(), Vec::new());
+        let mut store = Untouchable::at_rest(Document::parse(&text).unwrap());
+        let mut constraints = Vec::new();
+        let forecast = dry_run::predict(&mut Env::new(&paths, &mut store, &mut reports), |env| {
+            let operation = ResourceOperation::Move { node: Some("n2".into()), promoted_only: true };
+            execute::run(env, Operation::Resource("c".into(), operation))?;
+            constraints.extend(cib_model::constraint::all(&env.load()?).map(|it| it.id().to_string()));
+            Ok(())
+        });
+
+        assert_eq!((forecast.outcome, constraints), (Ok(()), vec!["l".to_string()]));
+        let found = forecast.outlook.unwrap().found;
+        let changes: Vec<_> = found.changes.iter().map(|it| (it.kind, it.to.concat())).collect();
+        assert_eq!(changes, [(Kind::Promote, "n2".into()), (Kind::Demote, "n1".into())]);
+        assert_eq!(found.doubts[0].resources, ["db"]);
+    }
+
     /// A cluster with fencing whose address runs on n1. If `is_lost`, n3 has left and awaits fencing.
     fn fenced_cluster(is_lost: bool) -> Untouchable {
         let third =

@@ -134,7 +134,8 @@ fn agent_findings(env: &Env<'_>, before: &Document, after: &Document) -> Vec<Fin
     let library = Library::new(&env.paths.agents);
     let mut known = HashMap::new();
     let mut findings = Vec::new();
-    for (id, (agent, parameters)) in simulate::what_if::redefined(before, after, &verify::scheduler_options()) {
+    for (id, (agent, parameters)) in simulate::what_if::redefined(before, after, &verify::scheduler_options())
+    {
         let Ok(metadata) = known.entry(agent.to_string()).or_insert_with(|| library.metadata(&agent)) else {
             continue;
         };
@@ -315,34 +316,35 @@ struct Steps<'a> {
 }
 
 impl Steps<'_> {
-fn run(&self, env: &mut Env<'_>, timeout_s: u64, signals: Option<&SignalFd>) -> Result<(), Error> {
-    let Steps { source, differences, to_stop } = *self;
-    if to_stop.is_empty() {
-        return write(env, source, differences, &FormerRoles::default());
-    }
-
-    let (roles, expected) = env.change(|env, cib| {
-        as_planned(cib, source, differences)?;
-        env.info(ApplyReport::Stopping { resources: to_stop.to_vec() });
-        let roles = FormerRoles::of(cib, to_stop);
-        disable(cib, to_stop);
-        let expected = evaluate(&roles.restored_in(cib), source)?.differences;
-        Ok((roles, expected))
-    })?;
-
-    let outcome = await_stops(env, timeout_s, signals).and_then(|()| write(env, source, &expected, &roles));
-    if outcome.is_err() {
-        let restored = env.change(|_, cib| {
-            *cib = roles.restored_in(cib);
-            Ok(())
-        });
-        match restored {
-            Ok(()) => env.info(ApplyReport::Restored),
-            Err(_) => env.warn(ApplyReport::LeftDisabled { resources: to_stop.to_vec() }),
+    fn run(&self, env: &mut Env<'_>, timeout_s: u64, signals: Option<&SignalFd>) -> Result<(), Error> {
+        let Steps { source, differences, to_stop } = *self;
+        if to_stop.is_empty() {
+            return write(env, source, differences, &FormerRoles::default());
         }
+
+        let (roles, expected) = env.change(|env, cib| {
+            as_planned(cib, source, differences)?;
+            env.info(ApplyReport::Stopping { resources: to_stop.to_vec() });
+            let roles = FormerRoles::of(cib, to_stop);
+            disable(cib, to_stop);
+            let expected = evaluate(&roles.restored_in(cib), source)?.differences;
+            Ok((roles, expected))
+        })?;
+
+        let outcome =
+            await_stops(env, timeout_s, signals).and_then(|()| write(env, source, &expected, &roles));
+        if outcome.is_err() {
+            let restored = env.change(|_, cib| {
+                *cib = roles.restored_in(cib);
+                Ok(())
+            });
+            match restored {
+                Ok(()) => env.info(ApplyReport::Restored),
+                Err(_) => env.warn(ApplyReport::LeftDisabled { resources: to_stop.to_vec() }),
+            }
+        }
+        outcome
     }
-    outcome
-}
 }
 
 /// While the question was open, a new constraint or a failover may have made the same changes affect other services.

@@ -28,7 +28,8 @@ pub(crate) fn log(text: &str) -> Vec<Entry> {
                 client: "c".into(),
                 node: "n1".into(),
                 changes: vec![words[2..].join(" ")],
-                connection: None, command: None,
+                connection: None,
+                command: None,
             },
             operation => Event::Operation {
                 resource: word(2),
