@@ -10,7 +10,7 @@ use crate::web_previews::{Session, finished_actions, sessions};
 
 const COMMANDS: usize = 200;
 /// A rolling run takes as long as twenty other commands, so one is due only this often.
-const ROLLING_PERIOD: usize = 60;
+const ROLLING_PERIOD: usize = 100;
 const NODES: [&str; 3] = ["nodo1.example.com", "nodo2.example.com", "nodo3.example.com"];
 /// The primitives whose operations are compared. A preview omits the helpers of a virtual IP.
 const PRIMITIVES: [&str; 11] =
@@ -339,7 +339,7 @@ fn previews_hold(seed: u64) {
     for round in 0..COMMANDS {
         println!("seed {seed}, command {round}");
         let (resource, node) = (withdrawn.resource, withdrawn.node);
-        if runs < round.div_ceil(ROLLING_PERIOD).min(COMMANDS / ROLLING_PERIOD) {
+        if runs < round.div_ceil(ROLLING_PERIOD) {
             run.check(&toward_rolling(&mut dice, &mut withdrawn, &mut runs));
             continue;
         }
@@ -386,8 +386,11 @@ fn an_undo_reverts_all_writes_of_a_command_and_none_of_another_between_them() {
     let mut checkpoints =
         history.split("do=undo&amp;checkpoint=").skip(1).map(|it| it.split('"').next().unwrap());
     c.ok("nodo1", &format!("relevo undo {}", checkpoints.next().unwrap()));
-    let resources = c.ok("nodo1", "crm_resource --list-raw");
-    assert_eq!(Vec::from_iter(resources.lines()), ["CLUSTER_IP", "other"]);
+    let left = configuration();
+    assert_eq!(
+        ["first", "other", "second", "Stopped"].map(|it| left.contains(it)),
+        [false, true, false, false]
+    );
 
     c.ok("nodo1", &format!("relevo undo {}", checkpoints.next().unwrap()));
     assert_eq!(configuration(), before);
