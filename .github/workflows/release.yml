@@ -58,7 +58,7 @@ jobs:
           name: gate-${{ matrix.group }}-${{ github.run_attempt }}
           path: |
             target/gate/results
-            tests/failed-seeds.txt
+            tests/failed-plans
 
   publish:
     needs: [test, gate]

@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -19,9 +20,14 @@ from .cluster import Cluster
 from .configuration import Setup, Topology
 from .judge import NO_EFFECT, PANIC, Judge, Outcome, Verdict
 from .plan import ROLES, Plan, choices, parse, random_plan, show
+from .stored import Parser, Store
 
 CANNOT_RUN = 2
 MAX_BUSY_LOOPS = 64
+# Upstream's behaviour does not excuse these verdicts.
+NEVER_SHARED = {Verdict.TWICE, Verdict.PANIC}
+# With --administration: a step in which upstream itself fails.
+INCOMPARABLE = "incomparable"
 
 # A plan, the seconds of patience, and the verdicts that it must get.
 SELF_TESTS = (
@@ -51,6 +57,10 @@ LOG_SELF_TESTS = (
 )
 
 
+def numbered(plans: list[Plan]) -> Iterator[tuple[str, Plan]]:
+    return ((f"plan-{number}", plan) for number, plan in enumerate(plans, 1))
+
+
 @dataclass(frozen=True)
 class Run:
     program: Path
@@ -59,9 +69,10 @@ class Run:
     logs: Path
     keeps_failed_lab: bool
 
-    def play(self, rounds: Iterator[tuple[str, Plan]]) -> list[Outcome]:
+    def play(self, rounds: Iterator[tuple[str, Plan]], store: Store | None = None) -> list[Outcome]:
         """Plays labelled plans on one new cluster, so that history and leaks add up, until the first verdict."""
         outcomes = []
+        played = []
         with Cluster(self.program, self.setup) as cluster:
             judge_type = standby.StandbyJudge if self.setup.spares_active_node else Judge
             judge = judge_type(cluster, self.patience_s)
@@ -72,6 +83,7 @@ class Run:
 
             for label, plan in rounds:
                 outcome = judge.play(plan)
+                played.append(show(plan))
                 outcomes.append(outcome)
                 print(f"{time.strftime('%T', time.localtime(outcome.began))} {label}: {outcome}: {show(plan)}")
                 for entry in cluster.ledger.entries(outcome.began):
@@ -80,13 +92,14 @@ class Run:
                 if outcome.verdicts or outcome.recovery_s > self.patience_s / 2:
                     self._preserve(cluster, label, outcome)
                 if outcome.verdicts:
+                    if store:
+                        store.add(f"{self.setup.topology}-{label}", str(outcome), played)
                     break
             print(f"  {len(cluster.lab.fencings())} fencings, {len(cluster.acknowledged)} acknowledged changes")
         return outcomes
 
     def verdicts(self, plans: list[Plan]) -> set[Verdict]:
-        rounds = ((f"plan-{number}", plan) for number, plan in enumerate(plans, 1))
-        return set(self.play(rounds)[-1].verdicts)
+        return set(self.play(numbered(plans))[-1].verdicts)
 
     def _preserve(self, cluster: Cluster, label: str, outcome: Outcome) -> None:
         directory = self.logs / f"{self.setup.topology}-{self.setup.node_count}-{label}"
@@ -97,7 +110,7 @@ class Run:
             cluster.keep()
 
 
-def explore(run: Run, seed: int, seconds: float, allowed: list[str]) -> bool:
+def explore(run: Run, seed: int, seconds: float, allowed: list[str], store: Store) -> bool:
     deadline = time.monotonic() + seconds
     choose_plan = standby.random_plan if run.setup.spares_active_node else random_plan
 
@@ -109,17 +122,27 @@ def explore(run: Run, seed: int, seconds: float, allowed: list[str]) -> bool:
             number += 1
 
     rounds = random_rounds()
-    outcomes = run.play(rounds)
+    outcomes = run.play(rounds, store)
     while time.monotonic() < deadline and not run.keeps_failed_lab:
-        outcomes += run.play(rounds)
+        outcomes += run.play(rounds, store)
 
     clean = sum(not outcome.verdicts for outcome in outcomes)
     print(f"{clean}/{len(outcomes)} rounds clean")
     return 0 < clean == len(outcomes)
 
 
-def replay(run: Run, plans: list[Plan], minimises: bool) -> bool:
-    verdicts = run.verdicts(plans)
+def is_expected(outcomes: list[Outcome], plans: list[Plan], shared: set[str]) -> bool:
+    """Whether all plans were played, and the last one has only verdicts that upstream shares."""
+    return len(outcomes) == len(plans) and set(outcomes[-1].verdicts) <= shared
+
+
+def replay(run: Run, plans: list[Plan], minimises: bool, shared: set[str]) -> bool:
+    outcomes = run.play(numbered(plans))
+    verdicts = set(outcomes[-1].verdicts)
+    has_passed = is_expected(outcomes, plans, shared)
+    if verdicts and has_passed:
+        print("upstream shares this failure")
+
     if verdicts and minimises:
         run = replace(run, keeps_failed_lab=False, logs=run.logs / "minimise")
         *history, last = plans
@@ -128,7 +151,25 @@ def replay(run: Run, plans: list[Plan], minimises: bool) -> bool:
             if shorter and verdicts & run.verdicts([*history, shorter]):
                 last = shorter
         print(f"minimal: {show(last)}")
-    return not verdicts
+    return has_passed
+
+
+def limits_shared_failures() -> bool:
+    def passes(*rounds: list[Verdict]) -> bool:
+        outcomes = [Outcome(verdicts=dict.fromkeys(verdicts, "")) for verdicts in rounds]
+        return is_expected(outcomes, [[], []], {Verdict.STALLED})
+
+    is_strict = not passes([], [Verdict.STALLED, Verdict.LOST]) and not passes([Verdict.STALLED])
+    return is_strict and passes([], [Verdict.STALLED])
+
+
+def stores_plans(program: Path) -> bool:
+    setup = Setup(Topology.MIXED, 3, "udpu", has_upstream_corosync=True, spares_active_node=True)
+    plans = ["0 0 fence standby", "0 lasting hang dc controld; 1 0 crash app app"]
+    with tempfile.TemporaryDirectory() as directory:
+        Store(Path(directory), setup.options).add("test", "a complaint\nof two lines", plans)
+        options = argument_parser().parse_args([f"--program={program}", f"@{directory}/test.plan"])
+    return setup_of(options) == setup and options.plan == plans
 
 
 def self_test(run: Run) -> bool:
@@ -136,6 +177,14 @@ def self_test(run: Run) -> bool:
         if bool(PANIC.search(line)) != is_panic:
             print(f"the judge misreads this log message: {line}")
             return False
+
+    if not limits_shared_failures():
+        print("--shared-with-upstream excuses the wrong verdicts")
+        return False
+
+    if not stores_plans(run.program):
+        print("a stored plan differs from the one that was played")
+        return False
 
     if not administration.notices_extra_fencing():
         print("the judge of --administration misses a fencing")
@@ -172,7 +221,7 @@ def busy_loops(count: int) -> Iterator[None]:
 
 
 def argument_parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="cargo xtask soak", description=__doc__)
+    parser = Parser(prog="cargo xtask soak", description=__doc__, fromfile_prefix_chars="@")
     add = parser.add_argument
     add("--program", type=Path, required=True, help="the relevo program; by default, xtask builds it")
     add("--topology", type=Topology, choices=list(Topology), default=Topology.FENCED)
@@ -185,6 +234,7 @@ def argument_parser() -> argparse.ArgumentParser:
     add("--seconds", type=float)
     add("--only", metavar="KIND,...", help="the kinds of faults in random plans")
     add("--plan", action="append", default=[], help="play this plan; repeat the option for further rounds")
+    add("--shared-with-upstream", metavar="VERDICT,...", help="the last plan may get these verdicts, as on upstream")
     add("--standby", action="store_true", help="give faults only to standbys; the active node must be left alone")
     add("--administration", action="store_true", help="play an administrator's steps on Relevo and on upstream")
     add("--steps", type=int, default=100, help="with --administration: how many random steps to compare")
@@ -193,8 +243,31 @@ def argument_parser() -> argparse.ArgumentParser:
     add("--patience", type=float, default=150, help="seconds allowed for a recovery")
     add("--load", type=int, default=0, help="the number of busy loops beside the cluster")
     add("--out", type=Path, default=Path("target/tests/soak"), help="for the logs of failed and slow rounds")
+    add("--store", type=Path, help="the directory for random plans that fail; by default, that of --out")
     add("--keep", action="store_true", help="stop at the first verdict and leave the lab running")
     return parser
+
+
+def setup_of(options: argparse.Namespace) -> Setup:
+    return Setup(
+        options.topology,
+        options.nodes,
+        options.transport,
+        options.upstream,
+        options.corosync != "relevo",
+        options.standby,
+    )
+
+
+def shared_verdicts(options: argparse.Namespace) -> set[str]:
+    if options.shared_with_upstream is None:
+        return set()
+
+    shared = set(options.shared_with_upstream.split(","))
+    known: set[str] = {INCOMPARABLE} if options.administration else {*Verdict} - NEVER_SHARED
+    if not (options.plan and shared <= known):
+        raise ValueError(f"--shared-with-upstream needs --plan, and takes: {', '.join(sorted(known))}")
+    return shared
 
 
 def known_kinds(setup: Setup) -> list[str]:
@@ -227,18 +300,13 @@ def check_machine(program: Path, needs_upstream: bool) -> None:
 def main() -> int:
     parser = argument_parser()
     options = parser.parse_args()
-    setup = Setup(
-        options.topology,
-        options.nodes,
-        options.transport,
-        options.upstream,
-        options.corosync != "relevo",
-        options.standby,
-    )
+    setup = setup_of(options)
+    store = Store(options.store or options.out, ["--administration"] if options.administration else setup.options)
     run = Run(options.program, setup, options.patience, options.out, options.keep)
     allowed = options.only.split(",") if options.only else known_kinds(setup)
     seconds = 60 * options.minutes if options.seconds is None else options.seconds
     try:
+        shared = shared_verdicts(options)
         if options.administration:
             procedures = [administration.parse(text) for text in options.plan]
             check_machine(run.program, needs_upstream=True)
@@ -256,15 +324,15 @@ def main() -> int:
             if options.administration:
                 comparison = administration.Run(options.program, options.out, options.keep)
                 if procedures:
-                    has_passed = comparison.replay(procedures)
+                    has_passed = comparison.replay(procedures, may_diverge=INCOMPARABLE in shared)
                 else:
-                    has_passed = comparison.explore(options.seed, options.steps)
+                    has_passed = comparison.explore(options.seed, options.steps, store)
             elif options.self_test:
                 has_passed = self_test(run)
             elif plans:
-                has_passed = replay(run, plans, options.minimise)
+                has_passed = replay(run, plans, options.minimise, shared)
             else:
-                has_passed = explore(run, options.seed, seconds, allowed)
+                has_passed = explore(run, options.seed, seconds, allowed, store)
     except LabError as error:
         print(error, file=sys.stderr)
         return CANNOT_RUN

@@ -42,6 +42,17 @@ class Setup:
     spares_active_node: bool = False
 
     @property
+    def options(self) -> list[str]:
+        """The runner's arguments for this setup."""
+        flags = {
+            "--upstream": self.is_upstream,
+            "--corosync=upstream": self.has_upstream_corosync,
+            "--standby": self.spares_active_node,
+        }
+        values = [f"--topology={self.topology}", f"--nodes={self.node_count}", f"--transport={self.transport}"]
+        return values + [flag for flag, is_set in flags.items() if is_set]
+
+    @property
     def nodes(self) -> list[str]:
         return [f"nodo{number}" for number in range(1, self.node_count + 1)]
 

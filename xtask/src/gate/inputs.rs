@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
-use super::seeds;
 use crate::run::{root, stdout};
 
 /// A file below these paths affects only the parts that name it. Any file that is not known here affects every part.
@@ -151,10 +150,6 @@ impl Checkout {
         let built = self.with_dependencies(inputs.crates);
         move |file| {
             let is_below = |paths: &[&str]| paths.iter().any(|path| file.starts_with(path));
-            // Otherwise storing a failed seed would count as the change that may repair it.
-            if file == Path::new(seeds::FILE) {
-                return false;
-            }
             if is_below(inputs.paths) {
                 return true;
             }
@@ -201,7 +196,7 @@ mod tests {
         for file in ["crates/corosync/totem/src/lib.rs", "tests/twin/new.py", "Cargo.lock", "unknown/file"] {
             assert!(is_noticed(file), "{file}");
         }
-        for file in ["README.md", "tests/soak/new.py", "crates/relevo/tests/labs.rs", seeds::FILE] {
+        for file in ["README.md", "tests/soak/new.py", "crates/relevo/tests/labs.rs"] {
             assert!(!is_noticed(file), "{file}");
         }
     }

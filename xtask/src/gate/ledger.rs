@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::{self, File};
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -10,11 +11,13 @@ use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
 
-use super::part::{Part, Random};
+use super::part::Part;
 use super::queue::{self, Capacity};
-use super::seeds::{self, FailedSeeds, Failure};
 use crate::report::{SKIPPED, is_excused};
 use crate::run::{DEFAULT_SIGNALS, root, without_package};
+
+/// Seeds are below this, so that a part can derive a range of seeds by multiplication.
+const SEED_LIMIT: u64 = 1_000_000_000;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -67,19 +70,18 @@ pub enum Standing {
     Passed,
     /// None of its inputs has changed since.
     PassedOnEarlierBuild,
-    /// The part's seed has failed with these very inputs, so a pass would be luck.
+    /// The part is random, and has failed with this very build and these inputs, so a pass would be luck.
     StaysFailed,
 }
 
 pub struct Ledger {
     directory: PathBuf,
     subject: Subject,
-    failed_seeds: FailedSeeds,
 }
 
 impl Ledger {
-    pub fn new(directory: PathBuf, subject: Subject, failed_seeds: FailedSeeds) -> Ledger {
-        Ledger { directory, subject, failed_seeds }
+    pub fn new(directory: PathBuf, subject: Subject) -> Ledger {
+        Ledger { directory, subject }
     }
 
     fn file(&self, part: &Part, attempt: usize, extension: &str) -> PathBuf {
@@ -96,14 +98,18 @@ impl Ledger {
         files.map(|file| Ok(serde_json::from_slice(&fs::read(file)?)?)).collect()
     }
 
-    fn has_failed_seed(&self, part: &Part) -> io::Result<bool> {
-        let Some(Random { stored_as, seed: Some(seed), .. }) = &part.random else { return Ok(false) };
-        let failure = Failure { part: stored_as.clone(), seed: *seed, inputs: self.inputs(part).into() };
-        Ok(self.failed_seeds.read().map_err(io::Error::other)?.contains(&failure))
+    fn stays_failed(&self, part: &Part) -> io::Result<bool> {
+        let is_same =
+            |attempt: &Attempt| attempt.inputs == self.inputs(part) && attempt.build == self.subject.build;
+        let has_failed = |attempt: &Attempt| matches!(attempt.outcome, Outcome::Failed | Outcome::TimedOut);
+        Ok(self
+            .attempts(part)?
+            .iter()
+            .any(|attempt| attempt.seed.is_some() && has_failed(attempt) && is_same(attempt)))
     }
 
     pub fn standing(&self, part: &Part) -> io::Result<Standing> {
-        if self.has_failed_seed(part)? {
+        if self.stays_failed(part)? {
             return Ok(Standing::StaysFailed);
         }
 
@@ -122,8 +128,8 @@ impl Ledger {
         attempts.retain(|attempt| is_current(attempt) || attempt.outcome != Outcome::Passed);
 
         let mut steps: Vec<String> = attempts.iter().map(|attempt| self.describe(attempt)).collect();
-        if self.has_failed_seed(part)? {
-            steps.push(format!("stays FAILED until its inputs change; see {}", seeds::FILE));
+        if self.stays_failed(part)? {
+            steps.push("stays FAILED until the build or its inputs change".into());
         } else if !attempts.iter().any(is_current) {
             steps.push("not run".into());
         }
@@ -167,7 +173,7 @@ impl Ledger {
         let mut attempt = Attempt {
             outcome: Outcome::Unfinished,
             seconds: 0,
-            seed: part.random.as_ref().map(|random| next_seed(random, &earlier)),
+            seed: part.seed_arguments.map(|_| next_seed(&earlier)),
             inputs: self.inputs(part).into(),
             build: self.subject.build.clone(),
             commit: self.subject.commit.clone(),
@@ -182,20 +188,14 @@ impl Ledger {
         attempt.seconds = start.elapsed().as_secs();
         println!("  {}: {} ({} s)", part.name, self.describe(&attempt), attempt.seconds);
 
-        if let (Some(random), Some(seed)) = (&part.random, attempt.seed)
-            && matches!(attempt.outcome, Outcome::Failed | Outcome::TimedOut)
-        {
-            let inputs = attempt.inputs.clone();
-            self.failed_seeds.add(&Failure { part: random.stored_as.clone(), seed, inputs })?;
-        }
         save(&attempt, &self.file(part, number, "json"))
     }
 }
 
-/// An interrupted attempt may have been about to fail, so its seed is repeated.
-fn next_seed(random: &Random, earlier: &[Attempt]) -> u64 {
-    let interrupted = earlier.last().filter(|attempt| attempt.outcome == Outcome::Unfinished);
-    random.seed.or(interrupted.and_then(|attempt| attempt.seed)).unwrap_or_else(seeds::fresh)
+/// A seed is repeated until it has passed, so that another seed cannot hide its failure.
+fn next_seed(earlier: &[Attempt]) -> u64 {
+    let open = earlier.last().filter(|attempt| attempt.outcome != Outcome::Passed);
+    open.and_then(|attempt| attempt.seed).unwrap_or_else(|| RandomState::new().hash_one(()) % SEED_LIMIT)
 }
 
 /// Replaces the file in one step, so that an interruption cannot leave half of it.
@@ -209,8 +209,8 @@ fn execute(part: &Part, seed: Option<u64>, wrapper: &[&str], log: &Path) -> io::
     let limit_s = part.limit.as_secs_f64().to_string();
     let mut command =
         part.command_under([&[DEFAULT_SIGNALS], wrapper, &["timeout", "--kill-after=30", &limit_s]].concat());
-    if let (Some(random), Some(seed)) = (&part.random, seed) {
-        command.args((random.arguments)(seed));
+    if let (Some(arguments), Some(seed)) = (part.seed_arguments, seed) {
+        command.args(arguments(seed));
     }
     without_package(&mut command);
     let output = File::create(log)?;
@@ -233,7 +233,7 @@ mod tests {
 
     use super::*;
     use crate::gate::inputs::Inputs;
-    use crate::gate::part::{Load, with_failed_seeds};
+    use crate::gate::part::Load;
 
     const ONE_AT_A_TIME: Capacity = Capacity { parts: 1, computing: 1 };
 
@@ -242,9 +242,7 @@ mod tests {
 
     impl Scratch {
         fn new() -> Scratch {
-            let scratch = Scratch(tempfile::tempdir().unwrap());
-            scratch.touch("seeds");
-            scratch
+            Scratch(tempfile::tempdir().unwrap())
         }
 
         fn touch(&self, name: &str) {
@@ -259,21 +257,15 @@ mod tests {
             Part::new(name, 10, Load::Waits, Inputs::EVERYTHING, command)
         }
 
-        /// A random part, and those for its stored seeds.
-        fn random_parts(&self, script: &str) -> Vec<Part> {
-            let part = self.part("random", script).with_seed(|seed| vec![seed.to_string()]);
-            with_failed_seeds(vec![part], &self.failed_seeds().read().unwrap()).unwrap()
-        }
-
-        fn failed_seeds(&self) -> FailedSeeds {
-            FailedSeeds { file: self.0.path().join("seeds") }
+        fn random_parts(&self, script: &str) -> [Part; 1] {
+            [self.part("random", script).with_seed(|seed| vec![seed.to_string()])]
         }
 
         /// Runs a gate in which each part has the fingerprint that `inputs` gives for its name.
         fn run(&self, parts: &[Part], build: &str, inputs: fn(&str) -> &str) -> Ledger {
             let inputs = parts.iter().map(|part| (part.name.clone(), inputs(&part.name).into())).collect();
             let subject = Subject { build: build.into(), commit: format!("commit {build}"), inputs };
-            let ledger = Ledger::new(self.0.path().join("results"), subject, self.failed_seeds());
+            let ledger = Ledger::new(self.0.path().join("results"), subject);
             ledger.run(&parts.iter().collect::<Vec<_>>(), ONE_AT_A_TIME, &[]).unwrap();
             ledger
         }
@@ -356,29 +348,26 @@ mod tests {
         scratch.run(&scratch.random_parts("false"), "1", |_| "faulty");
         let failed = scratch.ran().remove(0);
 
-        // Neither another seed, nor luck, nor a new build of the same sources passes it.
+        // Luck does not pass it.
         let parts = scratch.random_parts("true");
-        let ledger = scratch.run(&parts, "2", |_| "faulty");
-        assert_eq!(standings(&ledger, &parts), [Standing::Passed, Standing::StaysFailed]);
-        assert!(!scratch.ran().contains(&failed));
+        let ledger = scratch.run(&parts, "1", |_| "faulty");
+        assert_eq!(standings(&ledger, &parts), [Standing::StaysFailed]);
+        assert!(scratch.ran().is_empty());
 
-        // A change that does not repair the fault leaves it failed too.
+        // Neither does another seed, after a change that does not repair the fault.
         let parts = scratch.random_parts(&format!(r#"test "random $1" != "{failed}""#));
-        let ledger = scratch.run(&parts, "3", |_| "still-faulty");
-        assert_eq!(standings(&ledger, &parts), [Standing::Passed, Standing::StaysFailed]);
-        assert!(scratch.ran().contains(&failed));
+        let ledger = scratch.run(&parts, "2", |_| "faulty");
+        assert_eq!(standings(&ledger, &parts), [Standing::StaysFailed]);
+        assert_eq!(scratch.ran(), [failed.as_str()]);
 
-        // After the repair, the seed is a regression test.
-        for inputs in [|_: &str| "repaired", |_: &str| "changed-again"] as [fn(&str) -> &str; 2] {
-            let parts = scratch.random_parts("true");
-            let ledger = scratch.run(&parts, "4", inputs);
-            assert_eq!(standings(&ledger, &parts), [Standing::Passed; 2]);
-            assert!(scratch.ran().contains(&failed));
-        }
+        let parts = scratch.random_parts("true");
+        let ledger = scratch.run(&parts, "3", |_| "faulty");
+        assert_eq!(standings(&ledger, &parts), [Standing::Passed]);
+        assert_eq!(scratch.ran(), [failed]);
     }
 
     #[test]
-    fn only_an_interrupted_attempt_repeats_its_seed() {
+    fn a_seed_is_repeated_after_an_interruption_but_not_after_a_pass() {
         let scratch = Scratch::new();
         let parts = scratch.random_parts("true");
         interrupt(&scratch.run(&parts, "1", |_| "same"), &parts[0]);

@@ -6,7 +6,6 @@ mod ledger;
 mod part;
 mod parts;
 mod queue;
-mod seeds;
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -19,7 +18,6 @@ use inputs::Checkout;
 use ledger::{Ledger, Standing, Subject};
 use part::Part;
 use queue::Capacity;
-use seeds::FailedSeeds;
 
 use crate::prerequisites;
 use crate::run::{can_run_labs, processors, root, stdout, target};
@@ -95,14 +93,6 @@ fn lock_parts(parts: &[&Part], directory: &Path) -> Result<Vec<File>, String> {
     Ok(locks)
 }
 
-fn failed_seeds() -> FailedSeeds {
-    FailedSeeds { file: root().join(seeds::FILE) }
-}
-
-fn all_parts(artifact: &Path) -> Result<Vec<Part>, String> {
-    part::with_failed_seeds(parts::all(artifact)?, &failed_seeds().read()?)
-}
-
 fn subject(parts: &[Part], checkout: &Checkout, artifact: &Artifact) -> Subject {
     // Files whose sources are unknown share their results with no other build.
     let is_foreign = !artifact.is_of(checkout);
@@ -146,7 +136,7 @@ fn summarise(ledger: &Ledger, parts: &[Part], selected: &[&Part]) -> io::Result<
 pub fn gate(words: &[&str]) -> Result<(), String> {
     let options = parse(words)?;
     // The names do not depend on the artifact, so a wrong one is reported before the build.
-    let names = all_parts(&root())?;
+    let names = parts::all(&root())?;
     let named = select(&names, &options.selection)?;
 
     if options.installs {
@@ -170,11 +160,11 @@ pub fn gate(words: &[&str]) -> Result<(), String> {
         return Ok(());
     };
 
-    let parts = all_parts(&artifact.directory)?;
+    let parts = parts::all(&artifact.directory)?;
     let selected = select(&parts, &options.selection)?;
     let results = target().join("gate/results");
     let in_results = |error: io::Error| format!("{}: {error}", results.display());
-    let ledger = Ledger::new(results.clone(), subject(&parts, &checkout, &artifact), failed_seeds());
+    let ledger = Ledger::new(results.clone(), subject(&parts, &checkout, &artifact));
 
     if !options.only_lists {
         let _locks = lock_parts(&selected, &target().join("gate/locks"))?;
@@ -225,21 +215,5 @@ mod tests {
         for part in &parts {
             assert_eq!(count(&[&part.name]), Ok(1), "{}", part.name);
         }
-    }
-
-    #[test]
-    fn each_stored_seed_belongs_to_a_random_part() {
-        all_parts(&root()).unwrap();
-
-        let failure = |part: &str| [seeds::Failure { part: part.into(), seed: 7, inputs: "any".into() }];
-        let with = |part| part::with_failed_seeds(parts::all(&root()).unwrap(), &failure(part));
-        let parts = with("soak/fenced").unwrap();
-        let selected = select(&parts, &["soak/fenced"]).unwrap();
-        assert_eq!(
-            selected.iter().map(|part| &part.name).collect::<Vec<_>>(),
-            ["soak/fenced", "soak/fenced/seed-7"]
-        );
-        assert!(with("source/seeds").is_err());
-        assert!(with("soak/renamed").is_err());
     }
 }

@@ -1,12 +1,10 @@
 //! One part of the gate.
 
-use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::process::Command;
 use std::time::Duration;
 
 use super::inputs::Inputs;
-use super::seeds::{self, Failure};
 
 /// What a part needs from the machine. Parts start in this order, because those that compute take turns.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,16 +19,6 @@ pub enum Load {
     Alone,
 }
 
-/// How a random part takes its seed.
-pub struct Random {
-    /// The further arguments of the command for a seed.
-    pub arguments: fn(u64) -> Vec<String>,
-    /// The name under which a failed seed is stored.
-    pub stored_as: String,
-    /// The seed that this part repeats. Without one, each attempt has a new seed.
-    pub seed: Option<u64>,
-}
-
 pub struct Part {
     pub name: String,
     /// Parts with the same lock share directories, so only one of them may run at a time.
@@ -40,14 +28,15 @@ pub struct Part {
     pub command: Command,
     pub load: Load,
     pub inputs: Inputs,
-    pub random: Option<Random>,
+    /// For a random part: the further arguments of the command for a seed.
+    pub seed_arguments: Option<fn(u64) -> Vec<String>>,
 }
 
 impl Part {
     /// The limit only ends a part that hangs. It allows for the builds and downloads that the first part of a group needs.
     pub fn new(name: &str, limit_minutes: u64, load: Load, inputs: Inputs, command: Command) -> Part {
         let limit = Duration::from_secs(60 * limit_minutes);
-        Part { name: name.into(), lock: name.into(), limit, command, load, inputs, random: None }
+        Part { name: name.into(), lock: name.into(), limit, command, load, inputs, seed_arguments: None }
     }
 
     /// Makes the part share the lock of its innermost group.
@@ -59,7 +48,7 @@ impl Part {
     }
 
     pub fn with_seed(self, arguments: fn(u64) -> Vec<String>) -> Part {
-        Part { random: Some(Random { arguments, stored_as: self.name.clone(), seed: None }), ..self }
+        Part { seed_arguments: Some(arguments), ..self }
     }
 
     /// Whether the part tests the files of the release, and not the checkout.
@@ -74,26 +63,4 @@ impl Part {
         command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
         command
     }
-
-    /// The part that repeats one seed of this one.
-    fn repeating(&self, seed: u64) -> Option<Part> {
-        let arguments = self.random.as_ref()?.arguments;
-        Some(Part {
-            name: format!("{}/seed-{seed}", self.name),
-            lock: self.lock.clone(),
-            command: self.command_under::<&str>([]),
-            random: Some(Random { arguments, stored_as: self.name.clone(), seed: Some(seed) }),
-            ..*self
-        })
-    }
-}
-
-/// Adds a part for each seed that has ever failed.
-pub fn with_failed_seeds(mut parts: Vec<Part>, failures: &[Failure]) -> Result<Vec<Part>, String> {
-    let distinct: BTreeSet<(&str, u64)> = failures.iter().map(|found| (&*found.part, found.seed)).collect();
-    for (name, seed) in distinct {
-        let part = parts.iter().find(|part| part.name == name).and_then(|part| part.repeating(seed));
-        parts.push(part.ok_or_else(|| format!("{}: '{name}' is not a random part", seeds::FILE))?);
-    }
-    Ok(parts)
 }

@@ -42,6 +42,12 @@ const ORACLE_SEEDS: u64 = 250;
 /// The simulated clusters whose faults overlap with slow actions.
 const OVERLAP_SEEDS: u64 = 1_000;
 
+/// Where the soak stores the plans that have failed. Each file is a part.
+const FAILED_PLANS: &str = "tests/failed-plans";
+
+/// Seeds of the scheduler's walks that have found faults. They give the same walks only while the generator is unchanged.
+const KEPT_WALKS: [u64; 4] = [73_464_279, 176_411_213, 177_251_068, 585_158_116];
+
 const SIMULATOR: Inputs = Inputs { crates: &["cluster-sim"], paths: &[] };
 
 /// The command line of `cargo xtask` with these arguments.
@@ -137,7 +143,7 @@ fn of_labs(program: &Path) -> Vec<Part> {
     parts
 }
 
-fn of_soak(program: &Path, artifact: &Path) -> Vec<Part> {
+fn of_soak(program: &Path, artifact: &Path) -> Result<Vec<Part>, String> {
     const INPUTS: Inputs = Inputs::program_and(&["tests/live", "tests/soak"]);
     let part = |name: &str, options: &[&str]| {
         let mut runner = soak::runner();
@@ -146,8 +152,13 @@ fn of_soak(program: &Path, artifact: &Path) -> Vec<Part> {
     };
 
     let mut parts = vec![part("self-test", &["--self-test"])];
-    parts.extend(soak::FULL_RUNS.iter().map(|(name, options)| part(name, options).with_seed(seed_option)));
-    parts
+    for (name, options) in soak::FULL_RUNS {
+        parts.push(part(name, &[options, &["--store", FAILED_PLANS][..]].concat()).with_seed(seed_option));
+    }
+    for name in scenarios(FAILED_PLANS, ".plan")? {
+        parts.push(part(&format!("stored/{name}"), &[&format!("@{FAILED_PLANS}/{name}.plan")]));
+    }
+    Ok(parts)
 }
 
 fn of_twin(program: &Path, artifact: &Path) -> Result<Vec<Part>, String> {
@@ -222,14 +233,18 @@ fn of_scheduler() -> Vec<Part> {
     };
     let range = |first| [first, first + ORACLE_SEEDS - 1].map(|seed: u64| seed.to_string()).into();
 
-    vec![
+    let mut parts = vec![
         oracle("listed", "listed"),
         oracle("incidents", "--safety incidents").with_seed(range),
         oracle("partitions", "--safety partitions").with_seed(range),
         architectures("recoveries", &["--recoveries"]),
         architectures("pairs", &["--pairs", PAIRS]),
         architectures("walks", &["--walks", "30"]).with_seed(seed_option),
-    ]
+    ];
+    for seed in KEPT_WALKS {
+        parts.push(architectures(&format!("walks-{seed}"), &["--walks", "30", "--seed", &seed.to_string()]));
+    }
+    parts
 }
 
 fn of_other_builds() -> Vec<Part> {
@@ -247,7 +262,7 @@ fn of_other_builds() -> Vec<Part> {
     parts
 }
 
-/// All parts except those of failed seeds. Long sequences come first, so that short parts can fill the time beside them.
+/// All parts. Long sequences come first, so that short parts can fill the time beside them.
 pub fn all(artifact: &Path) -> Result<Vec<Part>, String> {
     let program = artifact.join("root/usr/sbin/relevo");
     let repository = artifact.join("apt");
@@ -255,7 +270,7 @@ pub fn all(artifact: &Path) -> Result<Vec<Part>, String> {
     let groups = [
         of_packages(&repository)?,
         of_labs(&program),
-        of_soak(&program, artifact),
+        of_soak(&program, artifact)?,
         of_twin(&program, artifact)?,
         of_virtual_machines(&repository)?,
         of_source_with_labs(),

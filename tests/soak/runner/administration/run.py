@@ -9,6 +9,7 @@ from random import Random
 from live.checks import ScenarioError, wait_until
 from live.lab import LabError
 
+from ..stored import Store
 from .plan import Plan, Step, random_plan, show
 from .stack import Stack
 from .steps import Administrator
@@ -23,6 +24,10 @@ class Tally:
     clean: int = 0
     worse: int = 0
     incomparable: int = 0
+
+    def require_comparisons(self) -> None:
+        if self.incomparable > 1 + self.clean // 2:
+            raise LabError(f"too few steps can be compared: {self}")
 
     def __str__(self) -> str:
         return f"{self.clean}/{self.clean + self.worse} steps clean; {self.incomparable} could not be compared"
@@ -63,29 +68,31 @@ class Run:
         self._keeps_failed_labs = keeps_failed_labs
         self._tally = Tally()
 
-    def explore(self, seed: int, steps: int) -> bool:
+    def explore(self, seed: int, steps: int, store: Store) -> bool:
         tally = self._tally
         number = 0
         while (remaining := steps - tally.clean - tally.worse) and not (tally.worse and self._keeps_failed_labs):
-            if tally.incomparable > 1 + tally.clean // 2:
-                raise LabError(f"too few steps can be compared: {tally}")
+            tally.require_comparisons()
             number += 1
             label = f"{seed}.{number}"
-            self._play(label, random_plan(Random(label), min(remaining, ROUND_STEPS)))
+            self._play(label, random_plan(Random(label), min(remaining, ROUND_STEPS)), store)
 
         print(tally)
         return not tally.worse
 
-    def replay(self, plans: list[Plan]) -> bool:
+    def replay(self, plans: list[Plan], may_diverge: bool) -> bool:
         for number, plan in enumerate(plans, 1):
             self._play(f"plan-{number}", plan)
 
         print(self._tally)
-        if self._tally.incomparable and not self._tally.worse:
+        if self._tally.worse:
+            return False
+        if self._tally.incomparable and not may_diverge:
             raise LabError("a plan could not be compared to its end")
-        return not self._tally.worse
+        self._tally.require_comparisons()
+        return True
 
-    def _play(self, label: str, plan: Plan) -> None:
+    def _play(self, label: str, plan: Plan, store: Store | None = None) -> None:
         """Plays a plan on new clusters, until they differ."""
         with (
             Stack(self._program, "relevo") as relevo,
@@ -100,6 +107,8 @@ class Run:
                 if complaint:
                     print(f"  plan: {show(plan[:number])}")
                     self._preserve(label, [relevo, upstream])
+                    if store and judge(*effects):
+                        store.add(f"administration-{label}", complaint, [show(plan[:number])])
                     return
 
     def _count(self, relevo: Effects, upstream: Effects) -> str | None:
