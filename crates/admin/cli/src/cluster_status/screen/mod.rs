@@ -62,13 +62,15 @@ fn silences(page: &mut Page, snapshot: &Snapshot, rows_max: usize) {
     }
 
     page.gap();
+    let mut label = LABEL.to_string();
     for finding in snapshot.silenced_problems().take(ITEMS_MAX) {
-        page.paragraph(LABEL, Style::Yellow, &finding.to_string());
+        page.paragraph(&label, Style::Yellow, &finding.to_string());
+        label = " ".repeat(LABEL.len());
     }
 
     let mut keys: Vec<String> = snapshot.silenced.iter().take(rows_max).map(ToString::to_string).collect();
     keys.extend((snapshot.silenced.len() > rows_max).then(|| "...".into()));
-    page.paragraph(LABEL, Style::Plain, &format!("{} (relevo warnings)", keys.join(", ")));
+    page.paragraph(&label, Style::Plain, &format!("{} (relevo warnings)", keys.join(", ")));
 }
 
 /// Refers to incidents without naming their causes, which may have been repaired.

@@ -137,7 +137,9 @@ fn a_silenced_fault_is_listed_with_its_key_and_without_a_step() {
 
     let text = with_silence(pair([PASSES, None]), "node:n2");
     assert!(text.starts_with("Health: ok") && !text.contains("Next:"), "{text}");
-    assert!(text.ends_with("Silenced: node n2 is offline Silenced: node:n2 (relevo warnings)"), "{text}");
+    let (_, silenced) = text.split_once("Silenced:").unwrap();
+    assert!(silenced.contains("n2 is offline") && silenced.contains("node:n2"), "{text}");
+    assert!(!silenced.contains("Silenced"), "{text}");
 
     let text = with_silence(pair([PASSES, FAILS]), "degraded:vip");
     assert!(text.starts_with("Health: ok") && !text.contains("Next:"), "{text}");
@@ -145,7 +147,12 @@ fn a_silenced_fault_is_listed_with_its_key_and_without_a_step() {
 
     let text = with_silence(pair([FAILS, None]), "degraded:vip");
     assert!(text.contains("vip is down.") && !text.contains("Silenced: the check"), "{text}");
-    assert!(!screen(&pair([PASSES, None]), &Default::default()).contains("Silenced"));
+
+    let text = screen(&pair([PASSES, None]), &Default::default());
+    assert!(
+        !text.starts_with("Health: ok") && text.contains("Next:") && !text.contains("Silenced"),
+        "{text}"
+    );
 }
 
 #[test]
