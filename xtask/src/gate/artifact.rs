@@ -7,8 +7,8 @@ use super::inputs::{Checkout, Inputs};
 use crate::release;
 use crate::run::{command, stdout, target};
 
-/// The sources of the release.
-const INPUTS: Inputs = Inputs::program_and(&["CHANGELOG.md", "README.md", "contrib", "docs", "packaging"]);
+/// The sources of the release: all files except the tests.
+const INPUTS: Inputs = Inputs { product: &[""], tests: &[] };
 
 /// In the directory of the release: the fingerprint of the sources from which the gate has built it.
 const SOURCE: &str = ".source";

@@ -1,82 +1,63 @@
-//! Which files of the checkout can affect a part, and a fingerprint of their contents.
+//! Which changes of the checkout repeat a part that has passed, and a fingerprint of those files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
 use crate::run::{root, stdout};
 
-/// A file below these paths affects only the parts that name it. Any file that is not known here affects every part.
-const ONLY_IF_NAMED: &[&str] = &[
-    ".ci",
-    ".github",
-    "contrib",
-    "docs",
-    "fuzz",
-    "packaging",
-    "tests",
-    "xtask/src/bench",
-    "xtask/tests",
-    "ARCHITECTURE.md",
-    "CHANGELOG.md",
-    "CONTRIBUTING.md",
-    "README.md",
-    "SECURITY.md",
-];
-
 /// The length of a fingerprint, in bytes.
 const FINGERPRINT_BYTES: usize = 8;
 
-/// What a part builds and reads.
+/// Files and directories of the checkout.
 #[derive(Clone, Copy)]
 pub struct Inputs {
-    /// Crates of the workspace. They count with their dependencies, and without their directories `tests`.
-    pub crates: &'static [&'static str],
-    /// Further files and directories.
-    pub paths: &'static [&'static str],
+    /// Parts of the product. The tests of their crates do not count.
+    pub product: &'static [&'static str],
+    pub tests: &'static [&'static str],
 }
 
 impl Inputs {
-    pub const EVERYTHING: Inputs = Inputs { crates: &[], paths: &[""] };
+    pub const EVERYTHING: Inputs = Inputs { product: &[], tests: &[""] };
 
-    /// The sources of the program `relevo`, and these paths.
-    pub const fn program_and(paths: &'static [&'static str]) -> Inputs {
-        Inputs { crates: &["relevo"], paths }
+    /// For a part that runs once on a candidate, and again only if its own tests change.
+    pub const fn once(tests: &'static [&'static str]) -> Inputs {
+        Inputs { product: &[], tests }
     }
-}
 
-#[derive(Deserialize)]
-struct Metadata {
-    workspace_root: PathBuf,
-    packages: Vec<Package>,
-}
+    /// For a part that runs again after each fix in the program.
+    pub const fn program_and(tests: &'static [&'static str]) -> Inputs {
+        Inputs { product: &["Cargo.lock", "Cargo.toml", "crates"], tests }
+    }
 
-#[derive(Deserialize)]
-struct Package {
-    name: String,
-    manifest_path: PathBuf,
-    dependencies: Vec<Dependency>,
-}
+    /// For a part that runs again after a fix in the code that meets the operating system.
+    pub const fn system_and(tests: &'static [&'static str]) -> Inputs {
+        const SYSTEM: &[&str] = &[
+            "packaging",
+            "crates/common/sys",
+            "crates/corosync/corosync",
+            "crates/pacemaker/pacemakerd",
+            "crates/admin/pcsd",
+            "crates/admin/node",
+            "crates/pacemaker/agents",
+            "crates/pacemaker/connections",
+            "crates/pacemaker/runner",
+        ];
+        Inputs { product: SYSTEM, tests }
+    }
 
-#[derive(Deserialize)]
-struct Dependency {
-    name: String,
-    kind: Option<String>,
-}
-
-struct Crate {
-    directory: PathBuf,
-    /// Without those that only its tests have.
-    dependencies: Vec<String>,
+    fn contains(self, file: &Path) -> bool {
+        let is_below = |paths: &[&str]| paths.iter().any(|path| file.starts_with(path));
+        let is_test = file.starts_with("crates/testing") || file.iter().any(|name| name == "tests");
+        is_below(self.tests) || (is_below(self.product) && !is_test)
+    }
 }
 
 /// The state of the checkout, including changes that have not been committed.
 pub struct Checkout {
     digests: BTreeMap<PathBuf, Vec<u8>>,
-    crates: BTreeMap<String, Crate>,
 }
 
 /// A short hash of these pieces.
@@ -102,25 +83,6 @@ fn digest(path: &Path) -> std::io::Result<Vec<u8>> {
     Ok(digest)
 }
 
-fn read_crates() -> Result<BTreeMap<String, Crate>, String> {
-    let text = stdout("cargo", &["metadata", "--no-deps", "--format-version", "1"])
-        .ok_or("cargo cannot describe the workspace")?;
-    let metadata: Metadata =
-        serde_json::from_str(&text).map_err(|error| format!("cargo metadata: {error}"))?;
-
-    let mut crates = BTreeMap::new();
-    for Package { name, manifest_path, mut dependencies } in metadata.packages {
-        let directory =
-            manifest_path.parent().and_then(|path| path.strip_prefix(&metadata.workspace_root).ok());
-        let directory = directory.ok_or_else(|| format!("{name} is outside the workspace"))?.to_owned();
-
-        dependencies.retain(|dependency| dependency.kind.as_deref() != Some("dev"));
-        let dependencies = dependencies.into_iter().map(|dependency| dependency.name).collect();
-        crates.insert(name, Crate { directory, dependencies });
-    }
-    Ok(crates)
-}
-
 impl Checkout {
     pub fn read() -> Result<Checkout, String> {
         let files = stdout("git", &["ls-files", "-z", "--cached", "--others", "--exclude-standard"])
@@ -135,46 +97,13 @@ impl Checkout {
                 Err(error) => return Err(format!("{file}: {error}")),
             }
         }
-        Ok(Checkout { digests, crates: read_crates()? })
+        Ok(Checkout { digests })
     }
 
     /// Changes whenever a file among the inputs does.
     pub fn fingerprint(&self, inputs: Inputs) -> String {
-        let is_input = self.filter(inputs);
-        let files = self.digests.iter().filter(|(file, _)| is_input(file));
+        let files = self.digests.iter().filter(|(file, _)| inputs.contains(file));
         fingerprint(files.flat_map(|(file, digest)| [file.as_os_str().as_encoded_bytes(), digest]))
-    }
-
-    /// The test of whether a file can affect a part with these inputs.
-    pub fn filter(&self, inputs: Inputs) -> impl Fn(&Path) -> bool {
-        let built = self.with_dependencies(inputs.crates);
-        move |file| {
-            let is_below = |paths: &[&str]| paths.iter().any(|path| file.starts_with(path));
-            if is_below(inputs.paths) {
-                return true;
-            }
-
-            let owner = self.crates.iter().find(|(_, found)| file.starts_with(&found.directory));
-            match owner {
-                Some((name, owner)) if file.starts_with("crates") => {
-                    built.contains(name.as_str()) && !file.starts_with(owner.directory.join("tests"))
-                }
-                _ => !is_below(ONLY_IF_NAMED),
-            }
-        }
-    }
-
-    fn with_dependencies<'a>(&'a self, names: &[&'a str]) -> BTreeSet<&'a str> {
-        let mut found = BTreeSet::new();
-        let mut waiting = names.to_vec();
-        while let Some(name) = waiting.pop() {
-            if let Some(own) = self.crates.get(name)
-                && found.insert(name)
-            {
-                waiting.extend(own.dependencies.iter().map(String::as_str));
-            }
-        }
-        found
     }
 }
 
@@ -193,7 +122,7 @@ mod tests {
             checkout.fingerprint(inputs) != before
         };
 
-        for file in ["crates/corosync/totem/src/lib.rs", "tests/twin/new.py", "Cargo.lock", "unknown/file"] {
+        for file in ["crates/corosync/totem/src/lib.rs", "tests/twin/new.py", "Cargo.lock"] {
             assert!(is_noticed(file), "{file}");
         }
         for file in ["README.md", "tests/soak/new.py", "crates/relevo/tests/labs.rs"] {
@@ -202,37 +131,43 @@ mod tests {
     }
 
     #[test]
-    fn a_change_affects_the_parts_that_build_or_read_the_file() {
-        let checkout = Checkout::read().unwrap();
+    fn a_late_fix_repeats_the_parts_that_the_rule_names() {
         let parts = parts::all(&root()).unwrap();
-        let names =
-            ["packages/trixie/vip", "twin/notify", "vm/nfs", "source/seeds", "source/scheduler/walks"];
-        let affected = |file: &str| -> Vec<&str> {
+        let names = [
+            "source/ci",
+            "source/seeds",
+            "twin/notify",
+            "packages/trixie/vip",
+            "vm/nfs",
+            "soak/fenced",
+            "labs/remote",
+        ];
+        let repeated = |file: &str| -> Vec<&str> {
             let inputs = |name: &str| parts.iter().find(|part| part.name == name).unwrap().inputs;
-            names.into_iter().filter(|name| checkout.filter(inputs(name))(Path::new(file))).collect()
+            names.into_iter().filter(|name| inputs(name).contains(Path::new(file))).collect()
         };
 
-        assert_eq!(affected("crates/pacemaker/scheduler/src/lib.rs"), names);
-        assert_eq!(affected("crates/corosync/totem/src/lib.rs"), names[..4]);
-        assert_eq!(affected("crates/admin/web/src/lib.rs"), names[..3]);
-        assert_eq!(affected("tests/twin/generator.py"), ["twin/notify"]);
-        assert_eq!(affected("docs/how-to/nfs.md"), ["packages/trixie/vip", "vm/nfs"]);
-        assert!(affected("docs/reference/benchmarks.md").is_empty());
-        assert!(affected("crates/relevo/tests/vip/mod.rs").is_empty());
+        for core_or_front_end in ["corosync/totem", "corosync/corosync-core", "admin/web", "admin/pcs"] {
+            assert_eq!(repeated(&format!("crates/{core_or_front_end}/src/lib.rs")), names[..3]);
+        }
+        for system in ["common/sys", "corosync/corosync", "pacemaker/pacemakerd", "pacemaker/agents"] {
+            assert_eq!(repeated(&format!("crates/{system}/src/lib.rs")), names[..5]);
+        }
 
-        let tour = parts.iter().find(|part| part.name == "packages/trixie/tour").unwrap();
-        assert!(checkout.filter(tour.inputs)(Path::new("README.md")));
+        assert_eq!(repeated("packaging/build"), ["source/ci", "packages/trixie/vip", "vm/nfs"]);
+        assert_eq!(repeated("tests/twin/generator.py"), ["source/ci", "twin/notify"]);
+        assert_eq!(repeated("tests/soak/fence.sh"), ["source/ci", "soak/fenced"]);
+        assert_eq!(repeated("crates/testing/cluster-sim/src/lib.rs"), ["source/ci", "source/seeds"]);
+        for file in ["docs/how-to/nfs.md", "crates/relevo/tests/vip/mod.rs", "tests/failed-plans/new.plan"] {
+            assert_eq!(repeated(file), ["source/ci"]);
+        }
     }
 
     /// A misspelt or outdated name would let results survive a change that affects them.
     #[test]
     fn all_inputs_exist() {
-        let checkout = Checkout::read().unwrap();
         for part in parts::all(&root()).unwrap() {
-            for name in part.inputs.crates {
-                assert!(checkout.crates.contains_key(*name), "{}: {name}", part.name);
-            }
-            for path in part.inputs.paths {
+            for path in part.inputs.product.iter().chain(part.inputs.tests) {
                 assert!(root().join(path).exists(), "{}: {path}", part.name);
             }
         }

@@ -63,13 +63,12 @@ pub struct Subject {
     pub inputs: BTreeMap<String, String>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 pub enum Standing {
     /// The part must run.
     Open,
-    Passed,
     /// None of its inputs has changed since.
-    PassedOnEarlierBuild,
+    Passed { build: String, commit: String },
     /// The part is random, and has failed with this very build and these inputs, so a pass would be luck.
     StaysFailed,
 }
@@ -116,8 +115,7 @@ impl Ledger {
         let latest = self.attempts(part)?.into_iter().rfind(|attempt| attempt.inputs == self.inputs(part));
         Ok(match latest.filter(|attempt| attempt.outcome == Outcome::Passed) {
             None => Standing::Open,
-            Some(attempt) if attempt.build == self.subject.build => Standing::Passed,
-            Some(_) => Standing::PassedOnEarlierBuild,
+            Some(Attempt { build, commit, .. }) => Standing::Passed { build, commit },
         })
     }
 
@@ -278,6 +276,10 @@ mod tests {
         }
     }
 
+    fn passed_on(build: &str) -> Standing {
+        Standing::Passed { build: build.into(), commit: format!("commit {build}") }
+    }
+
     fn histories(ledger: &Ledger, parts: &[Part]) -> Vec<String> {
         parts.iter().map(|part| ledger.history(part).unwrap()).collect()
     }
@@ -308,8 +310,8 @@ mod tests {
             histories(&ledger, &parts),
             ["FAILED", "SKIPPED: needs qemu", "TIMED OUT", "FAILED", "passed"]
         );
-        assert_eq!(standings(&ledger, &parts[..4]), [Standing::Open; 4]);
-        assert_eq!(standings(&ledger, &parts[4..]), [Standing::Passed]);
+        assert_eq!(standings(&ledger, &parts[..4]), [const { Standing::Open }; 4]);
+        assert_eq!(standings(&ledger, &parts[4..]), [passed_on("1")]);
     }
 
     #[test]
@@ -338,7 +340,7 @@ mod tests {
         let ledger = scratch.run(&parts, "2", |name| name);
 
         assert_eq!(scratch.ran(), ["changed"]);
-        assert_eq!(standings(&ledger, &parts), [Standing::Passed, Standing::PassedOnEarlierBuild]);
+        assert_eq!(standings(&ledger, &parts), [passed_on("2"), passed_on("1")]);
         assert_eq!(histories(&ledger, &parts), ["passed", "passed on the earlier build 1 (commit 1)"]);
     }
 
@@ -362,7 +364,7 @@ mod tests {
 
         let parts = scratch.random_parts("true");
         let ledger = scratch.run(&parts, "3", |_| "faulty");
-        assert_eq!(standings(&ledger, &parts), [Standing::Passed]);
+        assert_eq!(standings(&ledger, &parts), [passed_on("3")]);
         assert_eq!(scratch.ran(), [failed]);
     }
 

@@ -7,7 +7,7 @@ mod part;
 mod parts;
 mod queue;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::num::NonZeroUsize;
@@ -94,15 +94,12 @@ fn lock_parts(parts: &[&Part], directory: &Path) -> Result<Vec<File>, String> {
 }
 
 fn subject(parts: &[Part], checkout: &Checkout, artifact: &Artifact) -> Subject {
-    // Files whose sources are unknown share their results with no other build.
+    // Files whose sources are unknown share their results with no other build, and neither do two versions.
     let is_foreign = !artifact.is_of(checkout);
     let fingerprint = |part: &Part| {
         let sources = checkout.fingerprint(part.inputs);
-        if is_foreign && part.tests_artifact() {
-            inputs::fingerprint([&sources, &artifact.hash])
-        } else {
-            sources
-        }
+        let build = if is_foreign && part.tests_artifact() { &artifact.hash } else { "" };
+        inputs::fingerprint([env!("CARGO_PKG_VERSION"), build, &sources])
     };
 
     Subject {
@@ -112,10 +109,28 @@ fn subject(parts: &[Part], checkout: &Checkout, artifact: &Artifact) -> Subject 
     }
 }
 
+/// One line for each build, with the number of parts of each group that have passed on it.
+fn passes_by_build(standings: &[(&str, Standing)]) -> Vec<String> {
+    let mut builds: BTreeMap<String, BTreeMap<&str, usize>> = BTreeMap::new();
+    for (name, standing) in standings {
+        let Standing::Passed { build, commit } = standing else { continue };
+        // The parts of `source` follow different rules, so its subgroups are listed separately.
+        let depth = usize::from(name.starts_with("source/"));
+        let group = name.match_indices('/').nth(depth).map_or(*name, |(end, _)| &name[..end]);
+        *builds.entry(format!("{build} ({commit})")).or_default().entry(group).or_default() += 1;
+    }
+
+    let mut lines = Vec::new();
+    for (build, groups) in builds {
+        let counts: Vec<String> = groups.iter().map(|(group, count)| format!("{group} {count}")).collect();
+        lines.push(format!("Passed on build {build}: {}", counts.join(", ")));
+    }
+    lines
+}
+
 /// Prints the history of the selected parts, and returns how many of them have not passed.
 fn summarise(ledger: &Ledger, parts: &[Part], selected: &[&Part]) -> io::Result<usize> {
-    let has_passed =
-        |standing: &Standing| matches!(standing, Standing::Passed | Standing::PassedOnEarlierBuild);
+    let has_passed = |standing: &Standing| matches!(standing, Standing::Passed { .. });
 
     println!();
     let mut open = 0;
@@ -124,10 +139,17 @@ fn summarise(ledger: &Ledger, parts: &[Part], selected: &[&Part]) -> io::Result<
         open += usize::from(!has_passed(&ledger.standing(part)?));
     }
 
-    let standings = parts.iter().map(|part| ledger.standing(part)).collect::<io::Result<Vec<_>>>()?;
-    let passed = standings.iter().filter(|standing| has_passed(standing)).count();
-    let earlier = standings.iter().filter(|standing| **standing == Standing::PassedOnEarlierBuild).count();
-    println!("{passed} of all {} parts have passed, {earlier} of them on an earlier build", parts.len());
+    let mut standings = Vec::new();
+    for part in parts {
+        standings.push((part.name.as_str(), ledger.standing(part)?));
+    }
+
+    println!();
+    for line in passes_by_build(&standings) {
+        println!("{line}");
+    }
+    let passed = standings.iter().filter(|(_, standing)| has_passed(standing)).count();
+    println!("{passed} of all {} parts have passed", parts.len());
     Ok(open)
 }
 
@@ -201,6 +223,23 @@ mod tests {
         assert!(lock(&["vm/sbd-disk"]).unwrap_err().contains("'vm/sbd-disk'"));
         assert!(lock(&["packages/trixie/vip"]).unwrap_err().contains("'packages/trixie'"));
         assert!(lock(&["source/knet"]).unwrap_err().contains("'source'"));
+    }
+
+    #[test]
+    fn the_summary_names_the_groups_that_have_passed_on_each_build() {
+        let passed = |build: &str| Standing::Passed { build: build.into(), commit: format!("c{build}") };
+        let standings = [
+            ("vm/nfs", passed("1")),
+            ("vm/drbd", passed("1")),
+            ("source/ci", passed("2")),
+            ("twin/notify", passed("2")),
+            ("soak/fenced", Standing::StaysFailed),
+            ("soak/remote", passed("1")),
+        ];
+
+        let expected =
+            ["Passed on build 1 (c1): soak 1, vm 2", "Passed on build 2 (c2): source/ci 1, twin 1"];
+        assert_eq!(passes_by_build(&standings), expected);
     }
 
     #[test]

@@ -33,9 +33,6 @@ const ONLY_ON: [(&str, &[&str]); 2] = [
     ("trixie", &["life", "playbook", "rolling-haproxy"]),
 ];
 
-/// The package tests that examine the packaged documents or follow the README. The others read only the how-to guides.
-const READ_ALL_DOCUMENTS: [&str; 5] = ["size", "unprivileged", "lintian", "tour", "rpm"];
-
 /// The seeds of each generator that the scheduler's oracle gets.
 const ORACLE_SEEDS: u64 = 250;
 
@@ -48,7 +45,7 @@ const FAILED_PLANS: &str = "tests/failed-plans";
 /// Seeds of the scheduler's walks that have found faults. They give the same walks only while the generator is unchanged.
 const KEPT_WALKS: [u64; 4] = [73_464_279, 176_411_213, 177_251_068, 585_158_116];
 
-const SIMULATOR: Inputs = Inputs { crates: &["cluster-sim"], paths: &[] };
+const SIMULATOR: Inputs = Inputs::program_and(&["crates/testing/cluster-sim/src"]);
 
 /// The command line of `cargo xtask` with these arguments.
 fn xtask(arguments: &str) -> Command {
@@ -81,24 +78,7 @@ fn scenarios(directory: &str, suffix: &str) -> Result<Vec<String>, String> {
 }
 
 fn of_packages(repository: &Path) -> Result<Vec<Part>, String> {
-    const OF_BEHAVIOUR: Inputs = Inputs::program_and(&[
-        "contrib",
-        "docs/how-to",
-        "packaging",
-        "tests/live",
-        "tests/packages",
-        "tests/released",
-    ]);
-    const OF_CONTENTS: Inputs = Inputs::program_and(&[
-        "CHANGELOG.md",
-        "README.md",
-        "contrib",
-        "docs",
-        "packaging",
-        "tests/live",
-        "tests/packages",
-        "tests/released",
-    ]);
+    const INPUTS: Inputs = Inputs::system_and(&["tests/packages"]);
 
     let checks = stdout("bash", &["tests/packages/check", "--list"])
         .ok_or("tests/packages/check cannot list its parts")?;
@@ -110,20 +90,21 @@ fn of_packages(repository: &Path) -> Result<Vec<Part>, String> {
             let mut check = Command::new("tests/packages/check");
             check.env("SUITE", suite).arg(name).arg(repository).arg(target());
 
-            let inputs = if READ_ALL_DOCUMENTS.contains(&name) { OF_CONTENTS } else { OF_BEHAVIOUR };
             let name = format!("packages/{suite}/{name}");
-            parts.push(Part::new(&name, 45, Load::Waits, inputs, check).with_group_lock());
+            parts.push(Part::new(&name, 45, Load::Waits, INPUTS, check).with_group_lock());
         }
     }
     Ok(parts)
 }
 
 fn of_labs(program: &Path) -> Vec<Part> {
-    const INPUTS: Inputs = Inputs {
-        crates: &["relevo", "live", "test-support"],
-        paths: &["crates/relevo/tests", "tests/live", "tests/released", "tests/suites"],
-    };
-    const BOOTH: Inputs = Inputs::program_and(&["docs/how-to/booth.md", "tests/booth", "tests/live"]);
+    const INPUTS: Inputs = Inputs::once(&[
+        "crates/relevo/tests/upgrade.rs",
+        "crates/relevo/tests/older_releases.rs",
+        "tests/released",
+        "tests/suites",
+    ]);
+    const BOOTH: Inputs = Inputs::once(&["tests/booth"]);
 
     let mut parts = Vec::new();
     for (name, limit_minutes, arguments) in [
@@ -144,7 +125,7 @@ fn of_labs(program: &Path) -> Vec<Part> {
 }
 
 fn of_soak(program: &Path, artifact: &Path) -> Result<Vec<Part>, String> {
-    const INPUTS: Inputs = Inputs::program_and(&["tests/live", "tests/soak"]);
+    const INPUTS: Inputs = Inputs::once(&["tests/soak"]);
     let part = |name: &str, options: &[&str]| {
         let mut runner = soak::runner();
         runner.arg("--program").arg(program).arg("--out").arg(artifact.join("soak").join(name)).args(options);
@@ -162,7 +143,7 @@ fn of_soak(program: &Path, artifact: &Path) -> Result<Vec<Part>, String> {
 }
 
 fn of_twin(program: &Path, artifact: &Path) -> Result<Vec<Part>, String> {
-    const INPUTS: Inputs = Inputs::program_and(&["tests/live", "tests/twin"]);
+    const INPUTS: Inputs = Inputs::program_and(&["tests/twin"]);
 
     let mut parts = Vec::new();
     for (number, name) in scenarios("tests/twin/scenarios", ".twin")?.iter().enumerate() {
@@ -175,8 +156,7 @@ fn of_twin(program: &Path, artifact: &Path) -> Result<Vec<Part>, String> {
 }
 
 fn of_virtual_machines(repository: &Path) -> Result<Vec<Part>, String> {
-    const INPUTS: Inputs =
-        Inputs::program_and(&["docs/how-to", "packaging", "tests/connections", "tests/live", "tests/vm"]);
+    const INPUTS: Inputs = Inputs::system_and(&["tests/vm"]);
 
     let mut parts = Vec::new();
     for module in scenarios("tests/vm/runner/scenarios", ".py")? {
@@ -189,8 +169,7 @@ fn of_virtual_machines(repository: &Path) -> Result<Vec<Part>, String> {
 }
 
 fn of_source_with_labs() -> Vec<Part> {
-    const RING: Inputs =
-        Inputs { crates: &["relevo", "live", "test-support"], paths: &["crates/corosync/corosync/tests"] };
+    const RING: Inputs = Inputs::once(&["crates/corosync/corosync/tests"]);
 
     [
         ("source/ci", 90, Inputs::EVERYTHING, "test --ci"),
@@ -217,8 +196,8 @@ fn of_simulator() -> Vec<Part> {
 /// The comparisons with Pacemaker's scheduler.
 fn of_scheduler() -> Vec<Part> {
     const INPUTS: Inputs = Inputs {
-        crates: &["scheduler-tests"],
-        paths: &["crates/testing/scheduler-tests", "tests/architectures", "tests/tools"],
+        product: &["crates/pacemaker/scheduler"],
+        tests: &["crates/testing/scheduler-tests", "tests/architectures"],
     };
     const PAIRS: &str = r"^(unmanage|maintain |(standby|lose) n1$|disable \S+-clone|lose.*lose|revoke)";
 
@@ -248,16 +227,14 @@ fn of_scheduler() -> Vec<Part> {
 }
 
 fn of_other_builds() -> Vec<Part> {
-    const FUZZER: Inputs = Inputs::program_and(&["crates/pacemaker/pacemaker-core/tests/recordings", "fuzz"]);
-    // The unit tests of all crates read samples from these directories.
-    const UNIT_TESTS: Inputs = Inputs { crates: &[], paths: &["contrib", "crates", "packaging", "tests"] };
-    const PACKAGES: Inputs = Inputs::program_and(&["packaging", "tests/arm64"]);
+    const FUZZER: Inputs = Inputs::once(&["fuzz"]);
+    const ARM64: Inputs = Inputs::once(&["tests/arm64"]);
 
     let mut parts = vec![in_background("source/fuzz", 60, FUZZER, &xtask("fuzz --seconds 10"))];
-    for (name, inputs) in [("unit", UNIT_TESTS), ("packages", PACKAGES)] {
+    for name in ["unit", "packages"] {
         let mut runner = Command::new("tests/arm64/run.sh");
         runner.arg(name);
-        parts.push(in_background(&format!("source/arm64/{name}"), 120, inputs, &runner).with_group_lock());
+        parts.push(in_background(&format!("source/arm64/{name}"), 120, ARM64, &runner).with_group_lock());
     }
     parts
 }
