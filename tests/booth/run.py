@@ -57,7 +57,7 @@ def nothing_runs_before_the_grant(sites: Sites) -> None:
         sites.add_lock_holder(site)
     until("booth runs at both sites", lambda: sites.runs_booth(EAST) and sites.runs_booth(WEST))
     for site in (EAST, WEST):
-        sites.run(site.nodes[0], "crm_resource --wait")
+        sites.lab.settle(site.nodes)
     require("the service has not started", not sites.starts())
 
 
@@ -116,7 +116,8 @@ def the_ticket_stays_when_the_node_of_booth_fails(sites: Sites) -> None:
     require(f"the service has started only on {survivor}", sites.starts()[count:] == [survivor] and sites.is_running())
     # Fencing has rebooted the node.
     sites.prepare(location)
-    sites.run(location, "pcs cluster start --wait && crm_resource --wait")
+    sites.run(location, "pcs cluster start --wait")
+    sites.lab.settle([location, survivor])
     require("the node's return has restarted nothing", sites.starts()[count:] == [survivor])
 
 

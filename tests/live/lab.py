@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Iterable
 from contextlib import suppress
 from functools import cached_property
 from ipaddress import IPv6Address
@@ -12,12 +13,14 @@ from pathlib import Path
 from typing import NamedTuple
 from xml.etree import ElementTree
 
-from .checks import check
+from .checks import ScenarioError, check
 
 # Scripts signal processes by name and change mounts, which must never happen outside a host's namespaces.
 ONLY_IN_A_HOST = "grep -qa __init /proc/1/cmdline || exit 125"
 TIMED_OUT = 124  # as timeout(1)
 SHOWN_OUTPUT_CHARS = 1000
+# How long the barrier's last observations may outlast its time limit.
+BARRIER_GRACE_S = 120
 
 
 class LabError(Exception):
@@ -152,6 +155,16 @@ class Lab:
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
         )
+
+    def unrest(self, hosts: Iterable[str] = (), seconds: int = 0) -> str | None:
+        """Runs the barrier, `relevo lab settle`. If the cluster is not at rest after this time, returns the reason."""
+        result = self.command("settle", "--seconds", str(seconds), *hosts, seconds=seconds + BARRIER_GRACE_S)
+        return None if result.ok else " ".join(result.text.split())
+
+    def settle(self, hosts: Iterable[str] = (), seconds: int = 60) -> None:
+        """The same for a cluster that must come to rest."""
+        if reason := self.unrest(hosts, seconds):
+            raise ScenarioError(reason)
 
     def _interpret(self, script: str) -> list[str]:
         return [self._interpreter, "-c", f"{ONLY_IN_A_HOST}; {script}"]

@@ -304,7 +304,7 @@ class Cluster:
     def calm(self, what, holds):
         """It holds, and still does when the cluster has nothing more to do."""
         self.wait(what, lambda s: holds(s) and not s.is_busy())
-        self.must(self.eye, "crm_resource --wait")
+        self.lab.settle(seconds=round(self.o.within))
         return self.wait(what, lambda s: holds(s) and not s.is_busy())
 
     def settle(self, what, holds):

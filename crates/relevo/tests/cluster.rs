@@ -78,14 +78,15 @@ fn partitions_power_cuts_stalls_and_packet_loss() {
     c.until("one node has the address", |c| c.holders().len() == 1);
 
     // A pause shorter than the timeout causes no membership change.
-    std::thread::sleep(Duration::from_secs(1));
+    c.settle();
     let (active, other) = c.active_and_other();
     let ring = c.ring(&other);
-    c.lab.freeze(&active).unwrap();
-    std::thread::sleep(Duration::from_millis(150));
-    c.lab.thaw(&active).unwrap();
-    std::thread::sleep(Duration::from_secs(2));
-    assert_eq!(c.ring(&other), ring, "a short pause changed the ring");
+    let lasted = c.lab.interrupt(&active, lab::Outage::Freeze, Duration::from_millis(150)).unwrap();
+    c.settle();
+    if crate::common::is_brief(lasted, Duration::from_secs(2)) {
+        assert_eq!(c.ring(&other), ring, "a pause of {lasted:?} changed the ring");
+    }
+    let (active, other) = c.active_and_other();
 
     // A longer pause does, and afterwards the address is still on only one node.
     c.lab.freeze(&active).unwrap();
@@ -267,7 +268,7 @@ fn five_nodes() {
     });
     c.until("without quorum nobody has the address", |c| !c.has_address("nodo4") && !c.has_address("nodo5"));
     // No node takes the address later either.
-    std::thread::sleep(Duration::from_secs(2));
+    c.settle();
     assert!(!c.has_address("nodo4") && !c.has_address("nodo5"), "{}", c.state());
 }
 

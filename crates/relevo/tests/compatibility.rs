@@ -36,7 +36,7 @@ fn released_options_fields_and_metrics_remain() {
     let missing: Vec<&str> = INTERFACE.lines().filter(|line| !present.contains(line)).collect();
     assert!(missing.is_empty(), "no longer offered:\n{}", missing.join("\n"));
 
-    c.ok("nodo1", "pcs constraint location web avoids $(crm_node -p) --force && crm_resource --wait");
+    c.change("nodo1", "pcs constraint location web avoids $(crm_node -p) --force");
     assert_eq!(c.ok("nodo1", "RELEVO_PCS_PLAIN_STATUS=yes pcs status | grep -cw web").trim(), "1");
 
     c.ok("nodo1", "crm report --features && crm report -S -V -d /root/former && test -d /root/former");

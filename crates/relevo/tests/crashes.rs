@@ -67,9 +67,9 @@ impl Cluster {
         self.ok("nodo1", "crmadmin -Dq").trim().replace(".example.com", "")
     }
 
-    fn settle(&self) {
-        self.all_online();
-        self.until("the DC is idle", |c| c.run("nodo1", "crmadmin -S $(crmadmin -Dq)").1.contains("S_IDLE"));
+    fn settle_on_all(&self) {
+        let hosts: Vec<String> = (1..=self.nodes).map(live::host).collect();
+        self.settle_on(&Vec::from_iter(hosts.iter().map(String::as_str)));
     }
 
     fn start_database(&self) {
@@ -81,14 +81,14 @@ impl Cluster {
             "pcs resource meta db-clone target-role=Unpromoted; pcs property set maintenance-mode=false",
         );
         self.until("it runs", |c| (1..=c.nodes).all(|n| c.exists(&format!("nodo{n}"), "on.db")));
-        self.settle();
+        self.settle_on_all();
     }
 
     fn promote_database(&self) {
         self.start_database();
         self.ok("nodo1", "pcs resource meta db-clone target-role=");
         self.until("it is promoted", |c| c.exists("nodo1", "promoted.db"));
-        self.settle();
+        self.settle_on_all();
     }
 
     /// Kills daemons, and waits until the node has joined again.
@@ -123,7 +123,7 @@ fn history_and_attributes_survive_a_crash_of_any_daemon() {
     let is_blocked =
         |c: &Cluster| c.run("nodo2", "crm_mon -1").1.contains("FAILED nodo1.example.com (blocked)");
     c.until("the failed resource is blocked", is_blocked);
-    c.settle();
+    c.settle_on_all();
     for node in NODES {
         c.take(node, "calls");
     }
@@ -137,12 +137,12 @@ fn history_and_attributes_survive_a_crash_of_any_daemon() {
     for (node, daemons) in crashes {
         if daemons == "corosync" {
             c.ok(node, "pcs property set stonith-enabled=false --force");
-            c.settle();
+            c.settle_on_all();
         }
         c.crash(node, daemons);
-        c.settle();
+        c.settle_on_all();
         c.await_monitor(node);
-        c.settle();
+        c.settle_on_all();
         for other in NODES {
             assert_eq!(
                 c.take(other, "calls"),
@@ -169,7 +169,7 @@ fn a_start_counts_after_the_supervisor_has_crashed_during_a_shutdown() {
     let Some(c) = cluster_with_agent("late-start", 2) else { return };
     c.ok("nodo1", "pcs resource create held ocf:heartbeat:Roles --force op stop timeout=120s clone");
     c.until("it runs", |c| c.exists("nodo1", "on.held"));
-    c.settle();
+    c.settle_on_all();
     c.take("nodo1", "calls");
 
     let stop = "touch /run/stopping; until [ -e /run/released ]; do sleep 0.1; done";
@@ -182,7 +182,7 @@ fn a_start_counts_after_the_supervisor_has_crashed_during_a_shutdown() {
     assert_eq!(c.take("nodo1", "calls"), ["held stop", "held start"]);
 
     // A shutdown that is requested after the adoption is final.
-    c.settle();
+    c.settle_on_all();
     c.crash("nodo1", "pacemakerd");
     c.ok("nodo1", "pacemakerd --shutdown");
     c.until("Pacemaker has exited", |c| c.run("nodo1", "pidof pacemakerd pacemaker-controld").0 != 0);
@@ -195,7 +195,7 @@ fn a_start_counts_after_both_daemons_have_crashed_during_a_shutdown() {
     c.ok("nodo1", "pcs resource create held ocf:heartbeat:Roles --force op stop timeout=120s clone");
     c.until("it runs", |c| c.exists("nodo1", "on.held"));
     let crash_during_shutdown = |daemons| {
-        c.settle();
+        c.settle_on_all();
         c.take("nodo1", "calls");
         let stop = "touch /run/stopping; until [ -e /run/released ]; do sleep 0.1; done";
         c.ok("nodo1", &format!("rm -f /run/stopping /run/released; echo '{stop}' >/run/script.held.stop"));
@@ -223,7 +223,7 @@ fn a_slow_action_survives_a_crash_and_its_result_counts() {
     // The DC crashes first, so the other node is DC when nodo1 crashes, and has begun the transition.
     if c.dc() == "nodo1" {
         c.crash("nodo1", "pacemaker-controld");
-        c.settle();
+        c.settle_on_all();
     }
     assert_eq!(c.dc(), "nodo2");
     for node in NODES {
@@ -236,7 +236,7 @@ fn a_slow_action_survives_a_crash_and_its_result_counts() {
     c.until("the promotion has begun", |c| c.run("nodo1", "grep promote /run/calls").0 == 0);
     c.crash("nodo1", "pacemaker-controld");
     c.until("it is promoted", |c| c.exists("nodo1", "promoted.db"));
-    c.settle();
+    c.settle_on_all();
     assert_eq!(c.take("nodo1", "calls"), ["db promote"], "{}", c.state());
     assert_eq!(c.take("nodo2", "calls"), [""; 0], "{}", c.state());
     for node in NODES {
@@ -279,7 +279,7 @@ fn without_fencing_nothing_moves_if_corosync_and_the_controller_crash_together()
 
     c.ok("nodo1", "kill -STOP $(pidof pacemaker-controld)");
     c.crash("nodo1", "corosync pacemaker-controld");
-    c.settle();
+    c.settle_on_all();
     assert_eq!(c.take("nodo2", "calls"), [""; 0], "{}", c.state());
 }
 
@@ -311,7 +311,7 @@ fn with_fencing_the_last_node_waits_until_corosync_is_started() {
 
     c.ok("nodo1", "pcs cluster start");
     c.await_monitor("nodo1");
-    c.settle();
+    c.settle_on_all();
     assert_eq!(c.take("nodo1", "calls"), [""; 0], "{}", c.state());
 }
 
@@ -319,7 +319,7 @@ fn with_fencing_the_last_node_waits_until_corosync_is_started() {
 fn an_agent_that_could_not_be_recorded_ends_with_the_controller() {
     let Some(c) = cluster_with_agent("unsaved", 1) else { return };
     c.ok("nodo1", "pcs resource create app ocf:heartbeat:Roles --force --disabled");
-    c.settle();
+    c.settle_on_all();
     c.ok("nodo1", "mkdir -p /run/relevo/agents; mount -t tmpfs -o ro none /run/relevo/agents");
     c.ok("nodo1", "echo '[ -e /run/first ] || { echo $$ >/run/first; sleep 600; }' >/run/script.app.start");
     c.ok("nodo1", "pcs resource enable app");
@@ -355,7 +355,7 @@ esac"#;
         begin_fencing();
         c.crash("nodo1", daemon);
         c.until("the agent is gone", |c| !runs(c));
-        c.settle();
+        c.settle_on_all();
     }
 
     // As upstream, so that a reboot does not end with the power off.
@@ -384,7 +384,7 @@ fn without_fencing_such_a_node_is_probed_before_anything_else() {
     c.ok("nodo1", "echo '[ ! -e /run/promoted.db ] || { sleep 3; exit 8; }' >/run/script.db.monitor");
     c.ok("nodo1", "attrd_updater -n pingd -U 1; attrd_updater -n pingd -U 1 -N nodo2.example.com");
     c.ok("nodo1", "pcs constraint location db-clone rule score=-INFINITY 'not_defined pingd'");
-    c.settle();
+    c.settle_on_all();
     c.ok("nodo1", "p=$(pidof pacemaker-controld); kill -STOP $p; rm /run/relevo/attributes.xml; kill -9 $p");
     c.until("the other instance is promoted", |c| c.exists("nodo2", "promoted.db"));
     assert!(!c.exists("nodo1", "promoted.db"), "two instances are promoted\n{}", c.state());
@@ -406,7 +406,7 @@ fn a_hung_controller_is_restarted_and_signals_are_survived() {
     std::thread::sleep(Duration::from_secs(15));
     assert_eq!(c.ok("nodo1", "pidof pacemakerd pacemaker-controld"), pids, "a slow controller is left alone");
     c.await_monitor("nodo1");
-    c.settle();
+    c.settle_on_all();
     assert_eq!(c.take("nodo1", "calls"), [""; 0], "{}", c.state());
 
     // No other node can take over, so the resources keep running without Corosync.
@@ -415,7 +415,7 @@ fn a_hung_controller_is_restarted_and_signals_are_survived() {
         c.run("nodo1", "grep 'no other member' /var/log/pacemaker/pacemaker.log").0 == 0
     });
     c.ok("nodo1", "mv /run/corosync.conf /etc/corosync/; systemctl start corosync pacemaker");
-    c.settle();
+    c.settle_on_all();
     c.await_monitor("nodo1");
     assert_eq!(c.take("nodo1", "calls"), [""; 0], "{}", c.state());
 }
@@ -462,7 +462,7 @@ fn corosync_returns_although_the_service_manager_ignores_the_first_request() {
 
     c.ok("nodo1", IGNORE_ONE_REQUEST);
     c.crash("nodo1", "corosync");
-    c.settle();
+    c.settle_on_all();
 
     assert!(!c.exists("nodo1", "relevo/bin/real"), "no request was ignored");
     assert!(!c.has_logged("nodo1", "exit status 102"), "{}", c.state());
@@ -502,7 +502,7 @@ fn without_corosync_and_fencing_resources_stop_only_if_another_node_can_take_ove
     for node in NODES {
         c.ok(node, "mv /run/corosync.conf /etc/corosync/; systemctl start corosync pacemaker");
     }
-    c.settle();
+    c.settle_on_all();
     for node in NODES {
         c.await_monitor(node);
         assert_eq!(c.take(node, "calls"), [""; 0], "{}", c.state());
@@ -546,9 +546,9 @@ fn an_upstream_dc_does_not_notice_a_crash_of_the_controller() {
         c.take(node, "calls");
     }
     c.crash("nodo1", "pacemaker-controld");
-    c.settle();
+    c.settle_on_all();
     c.await_monitor("nodo1");
-    c.settle();
+    c.settle_on_all();
     for node in NODES {
         assert_eq!(c.take(node, "calls"), [""; 0], "{}", c.state());
     }

@@ -35,7 +35,8 @@ fn a_file_is_planned_applied_and_pruned() {
 
     shows(&c, "WORD=hush relevo apply /root/more --yes --json", 0, &["\"changed\": true"]);
     shows(&c, "WORD=hush relevo apply /root/more --yes --json", 0, &["\"changed\": false"]);
-    c.ok("nodo1", "crm_resource --wait && test -e /run/extra");
+    c.settle();
+    c.ok("nodo1", "test -e /run/extra");
     shows(&c, "relevo export", 0, &["@env:RELEVO_SECRET_EXTRA_PASSWD"]);
     shows(&c, "relevo export --secrets /root/s | relevo apply - --check --prune", 0, &["matches"]);
     assert_eq!(c.ok("nodo1", "stat -c %a /root/s/*; cat /root/s/*"), "600\nhush\n");
@@ -68,7 +69,7 @@ fn a_file_is_planned_applied_and_pruned() {
 fn an_unfinished_prune_restores_the_service() {
     let Some(c) = cluster("unpruned", 1) else { return };
     c.ok("nodo1", "relevo export >/root/base");
-    c.ok("nodo1", &format!("echo '{EXTRA}' | WORD=hush relevo apply - --yes && crm_resource --wait"));
+    c.change("nodo1", &format!("echo '{EXTRA}' | WORD=hush relevo apply - --yes"));
 
     for change in ["ocf:heartbeat:Dummy", "ocf:pacemaker:Dummy state=/run/other"] {
         let (_, plan) = c.run("nodo1", &format!("echo primitive extra {change} | relevo apply - --check"));
@@ -89,7 +90,7 @@ fn an_unfinished_prune_restores_the_service() {
     c.ok("nodo1", "mkdir -p /etc/init.d && mount -t tmpfs none /etc/init.d");
     c.ok("nodo1", &format!("printf '{script}' | install -D /dev/stdin /etc/init.d/held"));
     let held = "primitive held lsb:held op stop timeout=120\norder held-first Mandatory: held extra";
-    c.ok("nodo1", &format!("echo '{held}' | relevo apply - --yes --force && crm_resource --wait"));
+    c.change("nodo1", &format!("echo '{held}' | relevo apply - --yes --force"));
     let is_restored = "rm /run/hold && crm_resource --wait && test -e /run/held -a -e /run/extra";
 
     shows(&c, "touch /run/hold; relevo apply /root/base --prune --yes --timeout 1", 1, &["have not stopped"]);
@@ -126,7 +127,8 @@ fn a_primitive_runs_after_its_bundle_is_pruned() {
     );
 
     shows(&c, "relevo apply /root/base --prune --yes", 0, &["inner starts", "Stopping", "was applied"]);
-    c.ok("nodo1", "crm_resource --wait && test -e /run/inner");
+    c.settle();
+    c.ok("nodo1", "test -e /run/inner");
 }
 
 #[test]

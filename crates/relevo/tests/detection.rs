@@ -25,14 +25,15 @@ fn the_short_timeouts_end_with_the_first_resource_that_is_not_a_virtual_ip() {
     wait_for_timeout(&c, 3_000, "default");
 
     let ring = c.ring("nodo1");
-    c.lab.freeze("nodo2").unwrap();
-    sleep(Duration::from_millis(1_700));
-    c.lab.thaw("nodo2").unwrap();
+    let lasted = c.lab.interrupt("nodo2", lab::Outage::Freeze, Duration::from_millis(1_700)).unwrap();
     c.until("the stall is reported", |c| {
         c.ok("nodo1", "relevo failover-time").contains("has seen a stall of")
     });
     assert!(c.run("nodo2", "relevo doctor --local").1.contains("has seen a stall of"));
-    assert_eq!(c.ring("nodo1"), ring);
+    // The token timeout is 3 s, and the token may have been under way when the stall began.
+    if crate::common::is_brief(lasted, Duration::from_millis(2_700)) {
+        assert_eq!(c.ring("nodo1"), ring, "after a stall of {lasted:?}");
+    }
 
     c.ok("nodo1", "pcs resource delete app");
     wait_for_timeout(&c, 2_500, "virtual-ips-only");

@@ -45,7 +45,7 @@ fn programs_stop_before_they_remove(c: &Cluster) {
     assert!(try_call(c, "resource.stop", stop).contains("RESOURCE_IS_UNMANAGED"));
     c.ok("nodo1", "pcs resource manage D");
     call(c, "resource.stop", stop);
-    c.ok("nodo1", "pcs status wait 60");
+    c.settle();
     call(c, "cib.remove_elements", ids);
 }
 
@@ -396,7 +396,7 @@ fn restart_and_delete_report_their_results() {
     assert!(c.ok("nodo1", "pcs resource delete E --force --future").contains("Stopping resource 'E'"));
 
     // Remove the monitor, so that it does not detect the problem before the restart does.
-    c.ok("nodo1", "pcs resource op delete D monitor && pcs status wait");
+    c.change("nodo1", "pcs resource op delete D monitor");
     c.ok("nodo2", "rm -r /run/d && ln -s /proc /run/d");
     fails("pcs resource restart D-clone", "Could not complete restart of D-clone");
 }

@@ -174,7 +174,7 @@ fn fenced(c: &Cluster) -> Vec<String> {
 
 fn become_whole(c: &Cluster) {
     c.all_online();
-    c.until("nothing is left to do", |c| c.run("nodo1", "crm_resource --wait --timeout=5s").0 == 0);
+    c.settle();
     c.all_online();
     c.until("one node has the address", |c| c.holders().len() == 1);
 }

@@ -138,7 +138,7 @@ fn a_pending_node_is_fenced_only_after_its_time() {
     let is_fenced = |c: &Cluster| c.lab.strips().unwrap().contains("nodo2 for nodo1");
     c.ok("nodo2", "pcs cluster stop --force && systemctl start corosync");
     c.until("it is pending", |c| c.run("nodo1", "crm_mon -1").1.contains("pending"));
-    c.ok("nodo1", "pcs property set node-pending-timeout=2h && crm_resource --wait");
+    c.change("nodo1", "pcs property set node-pending-timeout=2h");
     assert!(!is_fenced(&c), "{}", c.state());
     c.ok("nodo1", "pcs property set node-pending-timeout=3s");
     c.until("it is fenced", is_fenced);
@@ -165,7 +165,7 @@ fn the_upstream_client_fences_confirms_and_registers() {
 
     // An administrator confirms the fencing manually when no device can.
     c.lab.strip("strip-a", "jammed").unwrap();
-    c.ok(&other, "crm_resource --wait");
+    c.settle();
     let (lost, left) = (other.clone(), active.clone());
     c.lab.kill(&lost).unwrap();
     c.until("fencing has failed", |c| log(c, &left).contains("Resources from"));
@@ -217,7 +217,7 @@ fn a_changed_device_leaves_no_pending_action() {
     }
     let Some(c) = fenced_cluster("fencing-changed") else { return };
     // A probe that finds the device running is recorded like a failure, with the parameters at that time.
-    c.ok("nodo1", "pcs stonith refresh plugs && crm_resource --wait");
+    c.change("nodo1", "pcs stonith refresh plugs");
     c.ok("nodo1", "pcs stonith update plugs ip=strip-b --wait=20");
     c.ok("nodo1", "timeout 30 /run/relevo/machine-sbin/crm_resource --wait");
 }
@@ -404,13 +404,13 @@ fn scsi_devices_change_without_a_restart() {
         c.run("nodo1", "cibadmin -Q").1.matches("name=\"#digests-all\" value=\"disks:fence_scsi:").count()
             == 2
     });
-    c.ok("nodo1", "crm_resource --wait");
+    c.settle();
     let ran = || c.ok("nodo1", "cibadmin -Q | grep -o 'operation_key=\"[^\"]*\"\\|call-id=\"[^\"]*\"'");
     let before = ran();
     assert!(before.contains("disks_start_0"), "{before}");
     c.ok("nodo1", "pcs stonith update-scsi-devices disks add /dev/b");
     // This also holds when the attribute manager rewrites its values.
-    c.ok("nodo1", "attrd_updater --refresh; crm_resource --wait");
+    c.change("nodo1", "attrd_updater --refresh");
     assert_eq!(ran(), before);
     for node in ["nodo1", "nodo2"] {
         let log = c.ok(node, "cat /run/disks.log");

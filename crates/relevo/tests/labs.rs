@@ -4,6 +4,7 @@
 
 mod access;
 mod agents;
+mod barrier;
 mod browser;
 mod cluster;
 mod common;

@@ -56,7 +56,7 @@ fn wait_is_accurate_and_moves_match_upstream() {
         c.until(line, |c| promoted(c).is_some_and(|node| node != from));
         assert_eq!(bans(&c), 1, "{line}");
         c.ok("nodo1", "crm_resource --clear -r s-clone");
-        c.ok("nodo1", "crm_resource --wait");
+        c.settle();
     }
 
     // No lasting constraint is used: agents update their promotion scores, and the promoted role stays where it moved.
@@ -74,7 +74,7 @@ fn wait_is_accurate_and_moves_match_upstream() {
     // A strict move does not affect other resources.
     c.ok("nodo1", "pcs resource create e ocf:pacemaker:Dummy --wait=30");
     c.ok("nodo1", "pcs constraint colocation add e with d INFINITY");
-    c.ok("nodo1", "crm_resource --wait");
+    c.settle();
     c.refused("pcs resource move d --strict", "Moving resource 'd' affects resource: 'e'");
     c.ok("nodo1", "pcs resource delete e");
 
@@ -141,16 +141,18 @@ fn a_locked_resource_waits_for_its_node() {
     );
     let leave = || {
         let (active, other) = c.active_and_other();
-        c.ok(&active, "crm_resource --wait && pcs cluster stop --force");
+        c.settle();
+        c.ok(&active, "pcs cluster stop --force");
         c.until("the other one leads", |c| c.run(&other, "crmadmin --dc_lookup").1.contains(&other));
-        let status = c.ok(&other, "crm_resource --wait && crm_mon -1r");
+        c.settle();
+        let status = c.ok(&other, "crm_mon -1r");
         assert!(c.holders().is_empty() && status.contains("LOCKED"), "{}", c.state());
         (active, other)
     };
     let come_back = |node: &str| {
         c.ok(node, "pcs cluster start");
         c.all_online();
-        c.ok(node, "crm_resource --wait");
+        c.settle();
     };
 
     // The resource restarts there even though the other node is now preferred, and is then free to move.

@@ -133,7 +133,7 @@ fn exit_statuses_of_lsb_scripts() {
     for (answer, meaning) in [(4, "Error occurred"), (150, "Not installed"), (151, "Insufficient privileges")]
     {
         // After a cleanup it may still be moving back.
-        c.ok("nodo1", "crm_resource --wait");
+        c.settle();
         let place = if c.run("nodo1", "test -e /run/on").0 == 0 { "nodo1" } else { "nodo2" };
         c.ok(place, &format!("echo {answer} > /run/answer"));
         c.until("its answer is understood", |c| {

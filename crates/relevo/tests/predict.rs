@@ -2,9 +2,8 @@
 //! and the resulting placements must match.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
 
-use crate::common::{Cluster, WAIT_TIMEOUT, cluster};
+use crate::common::{Cluster, cluster};
 use xml::{Document, NodeId};
 
 /// Changes as shell commands, which also work with `CIB_file`. `FILE` selects the CIB that pcs works on.
@@ -76,21 +75,13 @@ fn now(c: &Cluster) -> Placement {
 #[test]
 fn the_cluster_does_what_crm_simulate_predicts() {
     let Some(c) = cluster("predict", 3) else { return };
+    c.settle();
     let mut moved = 0;
     let mut last = now(&c);
     for change in CHANGES {
         let expected = predicted(&c, change);
-        c.ok("nodo1", &change.replace("FILE ", ""));
-        let start = Instant::now();
-        let mut actual = now(&c);
-        while actual != expected && start.elapsed() < WAIT_TIMEOUT {
-            std::thread::sleep(Duration::from_millis(50));
-            actual = now(&c);
-        }
-        assert_eq!(actual, expected, "after {change}\n{}", c.state());
-        // The placement is stable.
-        std::thread::sleep(Duration::from_millis(500));
-        assert_eq!(now(&c), expected, "some time after {change}\n{}", c.state());
+        c.change("nodo1", &change.replace("FILE ", ""));
+        assert_eq!(now(&c), expected, "after {change}\n{}", c.state());
         moved += usize::from(expected != last);
         last = expected;
     }

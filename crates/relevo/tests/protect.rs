@@ -221,7 +221,7 @@ esac"#;
         "nodo1",
         "pcs constraint location ports avoids nodo2.example.com && pcs property set stonith-enabled=true",
     );
-    c.ok("nodo1", "crm_resource --wait");
+    c.settle();
     let test = "relevo protect --test nodo2.example.com --yes";
 
     c.ok("nodo1", "touch /run/lies");
@@ -283,7 +283,8 @@ fn the_advised_fencing_delay_lets_the_active_node_survive_a_split() {
 
     let warning = c.ok("nodo1", &format!("pcs status | grep '{WARNING}'"));
     c.ok("nodo1", warning.split_once("Next: ").unwrap().1.trim());
-    assert!(!c.ok("nodo1", "pcs status wait && pcs status").contains(WARNING));
+    c.settle();
+    assert!(!c.ok("nodo1", "pcs status").contains(WARNING));
     assert_eq!(c.holders(), ["nodo2"]);
     assert!(c.ok("nodo1", "relevo failover-time | grep delay").contains(" 15 s "));
 

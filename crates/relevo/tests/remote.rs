@@ -11,7 +11,7 @@ fn with_remote_node(name: &str, remotes: u8) -> Option<Cluster> {
     });
     let said = c.ok("nodo1", "pcs cluster node add-remote remote1 op monitor interval=2s");
     assert!(!said.contains("Warning"), "{said}");
-    c.ok("nodo1", "pcs status wait 30");
+    c.settle();
     c.ok("nodo1", "pcs constraint location CLUSTER_IP avoids remote1");
     c.ok("nodo1", "pcs resource create app ocf:pacemaker:Dummy --disabled");
     c.ok("nodo1", "pcs constraint location app prefers remote1 && pcs resource enable app --wait=30");
@@ -98,7 +98,7 @@ fn a_fencing_test_notices_the_reset_of_a_remote_node() {
     c.ok("nodo1", "pcs stonith create power fence_lab");
     c.ok("nodo1", "pcs stonith create wrong fence_lab pcmk_host_map=nodo2.example.com:remote1");
     c.ok("nodo1", "pcs stonith level add 1 nodo2.example.com power wrong");
-    c.ok("nodo1", "pcs property set stonith-enabled=true && crm_resource --wait");
+    c.change("nodo1", "pcs property set stonith-enabled=true");
 
     let (status, text) = c.run("nodo1", "relevo protect --test nodo2.example.com --yes");
     assert!(status == 1 && !text.contains("Verified"), "{text}");

@@ -15,10 +15,6 @@ impl Cluster {
             || status.contains("FAILED")
     }
 
-    fn is_idle(&self) -> bool {
-        self.run("nodo1", "crmadmin -S $(crmadmin -D | sed 's/.*: //')").1.contains("S_IDLE")
-    }
-
     /// All addresses of all nodes.
     fn addresses(&self) -> String {
         self.everywhere("ip -o addr show")
@@ -117,7 +113,7 @@ fn a_resource_stops_while_its_monitor_runs() {
         c.until("it is stopped", |c| {
             c.status().contains("slow\t(ocf:heartbeat:Delay):\t Stopped (disabled)")
         });
-        c.until("the cluster is at rest", Cluster::is_idle);
+        c.settle();
         assert!(!c.has_failures(), "{}", c.status());
         c.ok("nodo1", "pcs resource enable slow");
     }
@@ -152,7 +148,7 @@ fn agent_environment_and_output() {
     c.ok("nodo1", "pcs resource update db op monitor interval=1s OCF_CHECK_LEVEL=0");
     c.ok("nodo1", "pcs resource cleanup db");
     // A recovery that is still in progress would start the resource with the new value, and leave nothing to reload.
-    c.ok("nodo1", "crm_resource --wait");
+    c.settle();
     c.ok("nodo1", "pcs resource update db fake=other");
     c.until("it is reloaded", |c| {
         c.everywhere(&format!("cat {LOG}")).contains("ERROR: Reloading db (agent)")
@@ -205,7 +201,7 @@ fn only_the_named_failures_are_cleaned_up() {
     c.ok("nodo1", "pcs resource create A ocf:heartbeat:Dummy --group all");
     c.ok("nodo1", "pcs resource create B ocf:heartbeat:Dummy --group all");
     let settle = |c: &Cluster| {
-        c.ok("nodo1", "crm_resource --wait");
+        c.settle();
         c.until("they run", |c| c.status().matches("Started").count() == 3);
     };
     let fail = |c: &Cluster| {
@@ -287,7 +283,7 @@ fn scheduler_inputs_are_saved() {
     c.ok("nodo1", "pcs property set pe-input-series-max=3");
     for value in 0..5 {
         c.ok("nodo1", &format!("pcs resource defaults update resource-stickiness={value}"));
-        c.until("the cluster is at rest", Cluster::is_idle);
+        c.settle();
     }
     c.ok("nodo1", "pcs resource create D ocf:pacemaker:Dummy");
     c.until("it runs", |c| c.status().matches("Started").count() == 2);
@@ -345,7 +341,7 @@ fn a_live_migration_without_a_stop() {
         c.until("it has moved", |c| {
             runs_on(c) != before && runs_on(c).is_some_and(|line| line.contains("Started"))
         });
-        std::thread::sleep(Duration::from_secs(2));
+        c.settle();
         assert!(!c.has_failures(), "{}", c.status());
         c.ok("nodo1", "pcs resource delete v1");
     }
@@ -439,15 +435,14 @@ esac"#;
 fn not_every_bad_result_is_a_failure() {
     let Some(c) = cluster_with_own_agents("lenient", 2) else { return };
     c.everywhere(&format!("cat >/run/ocf/odd <<'END'\n{SCRIPTED}\nEND\nchmod 755 /run/ocf/odd"));
-    let create =
-        |words: &str| c.ok("nodo1", &format!("pcs resource create {words} --force && pcs status wait"));
+    let create = |words: &str| c.change("nodo1", &format!("pcs resource create {words} --force"));
     let runs = |node: &str, name: &str| c.run(node, &format!("test -e /run/on.{name}")).0 == 0;
     c.ok("nodo1", "pcs node standby nodo2.example.com");
 
     create("weak ocf:heartbeat:odd op monitor interval=200ms meta migration-threshold=1 allow-migrate=true");
     c.ok("nodo1", "echo 190 >/run/rc.weak.monitor");
     c.until("a degraded service is shown", |c| c.status().contains("might fail soon"));
-    c.ok("nodo1", "rm /run/rc.weak.monitor; pcs status wait");
+    c.change("nodo1", "rm /run/rc.weak.monitor");
     assert!(runs("nodo1", "weak"), "{}", c.status());
 
     c.ok("nodo1", "echo 1 >/run/rc.lax.start");
@@ -467,7 +462,7 @@ fn not_every_bad_result_is_a_failure() {
     c.everywhere("echo 1 | tee /run/rc.both.notify >/run/rc.weak.migrate_to");
     c.ok("nodo1", "pcs node standby nodo1.example.com");
     c.until("all has left", |_| !runs("nodo1", "both") && runs("nodo2", "weak"));
-    c.ok("nodo1", "pcs status wait");
+    c.settle();
     assert!(!c.ok("nodo1", "crm_mon -1rf").contains("fail-count"), "{}", c.status());
 
     // Instances that got a pre-start notification also get the post-start one, even after a failure.

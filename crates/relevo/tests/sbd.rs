@@ -21,7 +21,7 @@ fn start_and_shutdown_wait_for_sbd() {
     c.until("the address is started", |c| c.holders().len() == 1);
 
     // The watchdog is counting down after a crash, so the restarted daemon does not wait. It also has its attributes back.
-    c.ok("nodo1", "attrd_updater -n ready -U 1 -W local; crm_resource --wait");
+    c.change("nodo1", "attrd_updater -n ready -U 1 -W local");
     c.ok("nodo1", "kill -9 $(pidof pacemakerd pacemaker-controld)");
     c.until("it runs again", |c| state(c, "other") == "running");
     c.until("the attribute is back", |c| {

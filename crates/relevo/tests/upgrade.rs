@@ -134,17 +134,17 @@ fn use_cluster(c: &Cluster, old: &Release) {
         c.ok("nodo1", line);
     }
 
-    settle(c);
+    await_checks(c);
     fail_check(c, old, "nodo2", "nodo1");
     c.ok("nodo1", "pcs config backup /root/backup && cp /var/log/pacemaker/recording /root/recording");
 }
 
 /// Waits until all checks pass, and the cluster has reacted.
-fn settle(c: &Cluster) {
+fn await_checks(c: &Cluster) {
     c.until("both nodes pass all checks", |c| {
         c.run("nodo1", "relevo vip").1.matches(": healthy").count() == NODES.len() * ADDRESSES.len()
     });
-    c.ok("nodo1", "crm_resource --wait --timeout 60s");
+    c.settle();
 }
 
 fn await_service_on(c: &Cluster, old: &Release, node: &str) {
@@ -164,7 +164,7 @@ fn fail_check(c: &Cluster, old: &Release, from: &str, to: &str) {
     c.until("the hook for the loss has run", |c| c.run(from, "test ! -e /run/holder").0 == 0);
 
     c.ok(from, "rm /run/sick");
-    settle(c);
+    await_checks(c);
 }
 
 fn fencings(c: &Cluster) -> Vec<String> {
@@ -185,7 +185,7 @@ fn fail_over_and_back(c: &Cluster, old: &Release, program: &Path) {
     install(c, "nodo2", program);
     start_server(c, "nodo2");
     c.ok("nodo2", "pcs cluster start --wait=90");
-    settle(c);
+    await_checks(c);
 }
 
 /// Follows docs/how-to/upgrade.md for one node. The client must notice nothing.
@@ -196,12 +196,12 @@ fn upgrade_node(c: &Cluster, node: &str, program: &Path) {
         &format!("touch /run/asking && setsid -f flock /run/answers sh -c \"{client}\" >/run/answers"),
     );
 
-    c.ok(node, "pcs property set maintenance-mode=true && crm_resource --wait");
+    c.change(node, "pcs property set maintenance-mode=true");
     install(c, node, program);
     c.ok(node, "pcs cluster stop && pcs cluster start --wait=90");
-    settle(c);
+    await_checks(c);
     c.ok(node, "pcs property set maintenance-mode=false");
-    settle(c);
+    await_checks(c);
 
     for daemon in ["corosync", "pacemakerd", "pcsd"] {
         c.ok(node, &format!("test /proc/$(pgrep -ox {daemon})/exe -ef /run/installed/relevo"));
@@ -270,13 +270,13 @@ fn conversion_keeps_parameters(c: &Cluster) {
     let former = c.ok("nodo1", "cibadmin -Q -o resources");
     c.ok("nodo1", "relevo events --summary vip-check && relevo vip convert --yes");
     assert_has_lines("the conversion", &former, &c.ok("nodo1", "cibadmin -Q -o resources"));
-    settle(c);
+    await_checks(c);
 }
 
 fn backup_is_restored(c: &Cluster, resources: &str) {
     c.ok("nodo1", "pcs resource delete broken && pcs cluster stop --all");
     c.ok("nodo1", "pcs config restore /root/backup.tar.bz2 && pcs cluster start --all --wait=90");
-    settle(c);
+    await_checks(c);
     assert_eq!(c.ok("nodo1", "cibadmin -Q -o resources"), resources);
     c.ok("host", REQUEST);
 }
@@ -310,7 +310,7 @@ pub fn upgrade_stopped_cluster(version: &str) {
         install(&c, node, &new);
     }
     c.ok("nodo1", "pcs cluster start --all --wait=90");
-    settle(&c);
+    await_checks(&c);
 
     assert_eq!(c.ok("nodo1", "cibadmin -Q -o resources"), resources);
     c.until("the incident is known", |c| c.run("nodo1", &format!("relevo incidents {incident}")).0 == 0);

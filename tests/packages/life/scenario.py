@@ -47,7 +47,7 @@ def await_cluster(hosts: list[Host], address: str = ADDRESS) -> Host:
     """Waits until each host sees all as healthy, and one of them has the address. Returns that one."""
 
     def sees_all(host: Host) -> bool:
-        result = host.execute("relevo crm_resource --wait --timeout 10s >&2 && relevo vip --json")
+        result = host.execute("relevo lab settle --local --seconds 10 >&2 && relevo vip --json")
         virtual_ips = json.loads(result.stdout)["virtual_ips"] if result.returncode == 0 else []
         healthy = [[node["name"] for node in vip["nodes"] if not node["problems"]] for vip in virtual_ips]
         return bool(healthy) and all(sorted(names) == [one.name for one in hosts] for names in healthy)

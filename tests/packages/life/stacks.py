@@ -162,7 +162,7 @@ class Relevo(Stack):
     def is_ready(self) -> bool:
         # The health stays degraded for some minutes after repeated faults.
         hosts = self.site.running()
-        listings = (host.execute("relevo crm_resource --wait --timeout 10s && relevo vip").stdout for host in hosts)
+        listings = (host.execute("relevo lab settle --local --seconds 10 && relevo vip").stdout for host in hosts)
         return all(listing.count(": healthy") == len(hosts) for listing in listings)
 
     def claims_health(self) -> bool:

@@ -1,6 +1,6 @@
 """Checks of a cluster's present state. Each returns a complaint, or None."""
 
-from xml.etree.ElementTree import Element, canonicalize, tostring
+from xml.etree.ElementTree import Element
 
 from .cluster import Cluster
 from .configuration import Topology
@@ -26,7 +26,7 @@ def unmonitored(cluster: Cluster, services: list[str], since: float) -> str | No
 
 
 def any_defect(cluster: Cluster) -> str | None:
-    """None if everything runs, all nodes agree and report the truth, and the DC is idle."""
+    """None if everything runs, all nodes agree and report the truth, and the cluster is at rest."""
     nodes = cluster.setup.nodes
     if complaint := outage(cluster):
         return complaint
@@ -44,12 +44,7 @@ def any_defect(cluster: Cluster) -> str | None:
     if len(dcs) != 1 or None in dcs:
         return f"the nodes name these DCs: {dcs}"
 
-    return busy_dc(cluster, str(dcs.pop())) or different_cibs(cluster) or missing_device_vote(cluster)
-
-
-def busy_dc(cluster: Cluster, dc: str) -> str | None:
-    state = cluster.on(cluster.setup.nodes[0], f"crmadmin --status {dc} 2>&1", 10).output
-    return None if "S_IDLE" in state else f"the DC is not idle: {state.strip()}"
+    return cluster.lab.unrest(nodes) or missing_device_vote(cluster)
 
 
 def dc_of(status: Element) -> str | None:
@@ -73,18 +68,6 @@ def wrong_status(cluster: Cluster, status: Element) -> str | None:
         if shown != (holders := cluster.holders(service)):
             return f"shows {service} on {shown}, but it runs on {holders}"
     return None
-
-
-def different_cibs(cluster: Cluster) -> str | None:
-    copies = set()
-    for node in cluster.setup.nodes:
-        cib = cluster.query(node, "cibadmin --query --local")
-        if cib is None:
-            return f"{node} gives no CIB"
-        # The root's attributes record when and by whom this copy was written.
-        cib.attrib = {"epoch": cib.get("epoch", "")}
-        copies.add(canonicalize(tostring(cib), strip_text=True))
-    return None if len(copies) == 1 else "the nodes have different CIBs"
 
 
 def missing_device_vote(cluster: Cluster) -> str | None:

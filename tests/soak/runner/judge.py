@@ -164,6 +164,7 @@ class Judge:
         try:
             time.sleep(step.start)
             ledger.note(label)
+            began = time.monotonic()
             with contextmanager(KINDS[step.kind].act)(self._cluster, node, *step.arguments.split()) as took_effect:
                 if not took_effect:
                     ledger.note(f"{NO_EFFECT} {label}")
@@ -174,7 +175,7 @@ class Judge:
             progress.release()
 
         if step.duration != 0:
-            ledger.note(f"end of {label}")
+            ledger.note(f"end of {label} after {time.monotonic() - began:.2f} s")
         if step.duration is None and not took_effect:
             raise LabError(f"the lasting fault had no effect: {label}")
 

@@ -20,8 +20,6 @@ from .lab import TIMEOUT_S, Stack, TwinLab, in_parallel
 from .observer import Names, Observer, transient_attributes
 from .transcript import Scenario, Section
 
-# A cluster is idle when nothing has changed for this long.
-QUIET_S = 0.5
 POLL_S = 0.05
 DC_PROPERTIES = ("have-watchdog", "dc-version", "cluster-infrastructure", "cluster-name")
 # The hosts that start first, so that one of them becomes the DC.
@@ -155,7 +153,7 @@ class Play:
             in_parallel(self.lab.start, first)
             self.settle()
         in_parallel(self.lab.start, HOSTS)
-        return self.settle(quiet_s=0.2)
+        return self.settle()
 
     def reuse_cluster(self) -> Element | None:
         """Removes the previous scenario from the running cluster; returns its CIB if that worked."""
@@ -165,7 +163,7 @@ class Play:
         if cib is None or self.load(Configuration(lab.shared), cib).status:
             return None
         for _ in range(2):
-            cib = self.settle(timeout_s=15, quiet_s=0.2)
+            cib = self.settle(timeout_s=15)
             if cib is None or lab.running_hosts() != HOSTS:
                 return None
             cleanups = [f"attrd_updater -N {node} -n '{name}' -D" for node, name, _ in transient_attributes(cib)]
@@ -186,32 +184,20 @@ class Play:
         """The host on which to look at the cluster."""
         return next((host for host in self.names.hosts if host in running and host not in self.isolated), None)
 
-    def settle(self, host: str | None = None, timeout_s: float = TIMEOUT_S, quiet_s: float = QUIET_S) -> Element | None:
-        """Returns the CIB once the DC is idle and nothing has happened for a while."""
-        end, before = time.monotonic() + timeout_s, None
+    def settle(self, host: str | None = None, timeout_s: float = TIMEOUT_S) -> Element | None:
+        """Returns the CIB once the host's partition is at rest. Its members can change meanwhile."""
+        end = time.monotonic() + timeout_s
         while time.monotonic() < end:
             running = self.lab.running_hosts()
             own = host or self.vantage(running)
             if own is None:
                 return Element("cib")
-            partition = {own} if own in self.isolated else set(running) - self.isolated
-            cib, now = self.lab.cib(own), None
-            if cib is not None and self.is_idle(own, partition, cib):
-                now = (cib.get("epoch"), cib.get("num_updates"), sum(c.action != "monitor" for c in self.calls()))
-                if now == before:
-                    return cib
-            before = now
-            time.sleep(quiet_s if now else 0.35)
-        return None
 
-    def is_idle(self, host: str, partition: set[str], cib: Element) -> bool:
-        # Under a DC of Pacemaker 2.1.7 or later, `crmd` is the time at which the controller joined, or 0.
-        joined = cib.findall("status/node_state[@join='member']")
-        states = [state for state in joined if state.get("crmd", "0") not in ("offline", "0")]
-        dc = next((state.get("uname") for state in states if state.get("id") == cib.get("dc-uuid")), None)
-        if dc is None or {f"nodo{state.get('id')}" for state in states} != partition:
-            return False
-        return "S_IDLE" in self.lab.query(host, f"crmadmin --timeout 5000 --status {dc}").text
+            partition = {own} if own in self.isolated else set(running) - self.isolated
+            if partition and self.lab.unrest(sorted(partition)) is None:
+                return self.lab.cib(own)
+            time.sleep(POLL_S)
+        return None
 
     def has_run(self, monitor: MonitorFault) -> bool:
         wanted = (monitor.resource, monitor.host, "monitor", monitor.fault)

@@ -50,8 +50,9 @@ def wait_online(nodes: Sequence[Guest]) -> None:
 
 def wait_idle(node: Guest) -> None:
     """Waits until the cluster has no action left to run."""
-    # crm_resource --wait polls so often that the agents in an emulated guest would get little processor time.
-    node.wait_until('crmadmin --quiet --status "$(crmadmin --quiet --dc_lookup)" 2>&1 | grep S_IDLE')
+    # One attempt at a time, because frequent polling would leave the agents of an emulated guest little processor time.
+    barrier = "relevo lab settle --local --seconds 0"
+    node.wait_until(f"if command -v relevo; then {barrier}; else crm_resource --wait --timeout=10s; fi")
 
 
 def locations(node: Guest, resource: str, role: str = "Started") -> list[str]:

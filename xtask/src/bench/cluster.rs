@@ -76,8 +76,6 @@ impl Cluster {
 
     /// Waits until both nodes are members and the cluster is idle.
     pub fn settle(&self) -> Result<(), String> {
-        self.until("both nodes are online again", |c| c.lab.are_online(2))?;
-        std::thread::sleep(Duration::from_millis(1_500));
-        Ok(())
+        self.lab.settle(&["nodo1", "nodo2"], WAIT_TIMEOUT).map_err(|error| error.to_string())
     }
 }

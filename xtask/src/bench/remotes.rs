@@ -111,7 +111,7 @@ fn measure(options: LabOptions) -> Result<[f64; 4], String> {
         .must("nodo1", &format!("cibadmin --modify --allow-create -o configuration -x {}", file.display()))?;
     let count = || std::fs::read_dir(&states).map_or(0, Iterator::count);
     let started_s = seconds_until(begin, || count() == usize::from(REMOTES) * RESOURCES_EACH)?;
-    seconds_until(begin, is_idle)?;
+    cluster.lab.settle(&NODES, LIMIT).map_err(|error| error.to_string())?;
     let dc_host = dc.split('.').next().unwrap_or_default();
     let memory = |host| cluster.must(host, "ps -e -o rss=,args=").map(|text| pacemaker_mb(&text));
     let (remoted_mb, dc_mb) = (memory("remote1")?, memory(dc_host)?);

@@ -2,12 +2,13 @@
 
 use crate::control;
 use crate::error::{Context, Error, Result};
-use crate::layout::{DIRECTORY_VARIABLE, Layout, Plan, Stack};
+use crate::layout::{DIRECTORY_VARIABLE, Host, Layout, Plan, Stack};
 use crate::watch::{WatchOptions, WatchReport};
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Read};
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
+use std::time::{Duration, Instant};
 
 /// Options for creating a lab.
 #[derive(Clone, Debug)]
@@ -37,6 +38,16 @@ impl LabOptions {
             remoted: None,
         }
     }
+}
+
+/// A fault that silences a host without ending its processes.
+#[derive(Clone, Copy, Debug)]
+pub enum Outage {
+    /// Its cable is unplugged, so it loses the carrier.
+    Cut,
+    /// All of its frames are dropped.
+    Loss,
+    Freeze,
 }
 
 /// A running lab. Dropping it leaves it running; see [`Lab::down`].
@@ -172,6 +183,40 @@ impl Lab {
     /// One line per host: name, address, hardware address, state, separated by tabs.
     pub fn status(&self) -> Result<String> {
         self.order(&["status"])
+    }
+
+    /// The hosts that are powered on, and neither frozen nor cut off.
+    pub(crate) fn reachable_hosts(&self) -> Result<Vec<Host>> {
+        let mut hosts = Vec::new();
+        for line in self.status()?.lines() {
+            let [name, _, _, state] = line.split('\t').collect::<Vec<_>>()[..] else {
+                return Err(Error::Failed("invalid reply from the lab supervisor".into()));
+            };
+            if !state.split(", ").any(|word| matches!(word, "off" | "frozen" | "cable cut")) {
+                hosts.push(self.plan.host(name)?);
+            }
+        }
+        Ok(hosts)
+    }
+
+    /// Silences a host for at least this time. Returns how long the outage has lasted at most, which on a busy machine can
+    /// be much longer.
+    pub fn interrupt(&self, host: &str, outage: Outage, duration: Duration) -> Result<Duration> {
+        let start = Instant::now();
+        match outage {
+            Outage::Cut => self.cut(host)?,
+            Outage::Loss => self.loss(host, 100.0)?,
+            Outage::Freeze => self.freeze(host)?,
+        }
+
+        std::thread::sleep(duration);
+
+        match outage {
+            Outage::Cut => self.heal(host)?,
+            Outage::Loss => self.loss(host, 0.0)?,
+            Outage::Freeze => self.thaw(host)?,
+        }
+        Ok(start.elapsed())
     }
 
     /// Unplugs a host's cable at the switch.

@@ -9,9 +9,12 @@ use crate::supervisor::is_inside_host;
 use crate::watch::{self, Format, WatchOptions};
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// Exit status for a usage error.
 const STATUS_USAGE: i32 = 2;
+/// The default time limit of `settle`.
+const SETTLE_SECONDS: u32 = 60;
 
 /// Entry point of `relevo lab`. Takes the arguments after `lab` and returns the exit status.
 pub fn main(args: Vec<OsString>) -> i32 {
@@ -53,6 +56,7 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
         ["up", options @ ..] => up(options),
         ["down"] => Lab::attach(None)?.down().map(|()| 0),
         ["status"] => status(),
+        ["settle", words @ ..] => settle(words).map(|()| 0),
         ["shell", host] => shell(host),
         ["exec", host, rest @ ..] => exec(host, rest, raw),
         ["cut", host] => Lab::attach(None)?.cut(host).map(|()| 0),
@@ -157,6 +161,31 @@ fn status() -> Result<i32> {
         }
     }
     Ok(0)
+}
+
+fn settle(words: &[&str]) -> Result<()> {
+    let mut seconds = SETTLE_SECONDS;
+    let mut is_local = false;
+    let mut hosts = Vec::new();
+    let mut rest = words.iter().copied();
+    while let Some(word) = rest.next() {
+        match word {
+            "--local" => is_local = true,
+            "--seconds" => {
+                let number = rest.next().and_then(|text| text.parse().ok());
+                seconds = number.ok_or_else(|| Error::Usage("--seconds takes a whole number".into()))?;
+            }
+            _ if word.starts_with('-') => return Err(Error::Usage(format!("unknown option {word}"))),
+            _ => hosts.push(word),
+        }
+    }
+
+    let limit = Duration::from_secs(seconds.into());
+    match (is_local, hosts.is_empty()) {
+        (true, true) => crate::barrier::settle_locally(limit),
+        (true, false) => Err(Error::Usage("--local takes no hosts".into())),
+        (false, _) => Lab::attach(None)?.settle(&hosts, limit),
+    }
 }
 
 fn shell(name: &str) -> Result<i32> {

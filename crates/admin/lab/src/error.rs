@@ -16,6 +16,8 @@ pub enum Error {
     UnknownHost { name: String, known: String },
     #[error("{name} is powered off; power it on with: relevo lab boot {name}")]
     HostOff { name: String },
+    #[error("the cluster has not settled within {seconds} s: {reason}")]
+    Unsettled { seconds: u64, reason: String },
     #[error("{0}")]
     Usage(String),
     #[error("{what}: {source}")]

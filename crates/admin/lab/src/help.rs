@@ -6,6 +6,7 @@ const COMMANDS: &[[&str; 4]] = &[
     ["up", "[OPTIONS]", "Boot the hosts host, dns, nodo1 … nodoN", "--nodes 3"],
     ["down", "", "Destroy the lab", ""],
     ["status", "", "List the hosts with their addresses and states", ""],
+    ["settle", "[HOST…]", "Wait until the cluster has nothing left to do", "nodo1 nodo2"],
     ["shell", "HOST", "Open a shell on a host", "nodo1"],
     ["exec", "HOST -- COMMAND…", "Run a command on a host", "nodo1 -- relevo status"],
     ["cut", "HOST", "Disconnect a host's network cable", "nodo1"],
@@ -45,6 +46,16 @@ Options:
   --json           Print JSON
 ";
 
+const SETTLE: &str = "
+It returns when exactly these hosts form a cluster, no transition or probe is
+pending, all CIBs agree, and the health has been assessed. The default is all
+nodes that run Pacemaker and are neither cut off nor frozen.
+
+Options:
+  --seconds N  Fail after this time (default: 60)
+  --local      Ask only this machine, which need not be in a lab
+";
+
 const STRIP: &str = "
 STRIP is strip-a or strip-b. A SETTING is works, jammed, silent, lies, late,
 delay=MS, pause=MS or password=WORD.
@@ -79,6 +90,7 @@ pub(crate) fn help(topic: &str) -> String {
         "up" => [STACKS, UP].concat(),
         "tour" => [STACKS, TOUR].concat(),
         "watch" => WATCH.into(),
+        "settle" => SETTLE.into(),
         "strip" => STRIP.into(),
         _ => String::new(),
     };

@@ -4,6 +4,7 @@
 //! owns it (the *keeper*) holds the switch, and each host has its own init process that runs its services.
 
 mod api;
+mod barrier;
 mod boot;
 mod cli;
 mod clocks;
@@ -30,7 +31,7 @@ mod upstream;
 mod watch;
 mod web;
 
-pub use api::{Lab, LabOptions};
+pub use api::{Lab, LabOptions, Outage};
 pub use cli::main;
 pub use error::Error;
 pub use fence_agent::fence_lab_main;

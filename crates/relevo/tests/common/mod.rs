@@ -17,6 +17,7 @@ pub use live::directory;
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_relevo");
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 pub const VIP: &str = " 172.31.0.100/";
 /// Password of hacluster on all nodes.
 pub const PASSWORD: &str = live::PASSWORD;
@@ -38,6 +39,15 @@ pub struct Cluster {
 /// The program that `RELEVO_PROGRAM` names, such as a packaged one, or else the one that Cargo has built.
 pub fn chosen_program() -> PathBuf {
     std::env::var_os("RELEVO_PROGRAM").map_or_else(|| PROGRAM.into(), PathBuf::from)
+}
+
+/// Whether a fault has ended within the time that the cluster must tolerate. A busy machine can prolong it, and the cluster
+/// may then rightly react.
+pub fn is_brief(lasted: Duration, tolerated: Duration) -> bool {
+    if lasted >= tolerated {
+        eprintln!("The fault has lasted {lasted:?}, and only {tolerated:?} must be tolerated.");
+    }
+    lasted < tolerated
 }
 
 /// Whether nginx can run in a lab; if not, the test is reported as skipped. It gives its directories to another user.
@@ -206,6 +216,26 @@ impl Cluster {
         assert_eq!(self.ok("nodo1", "cibadmin -Q -o configuration"), before, "{line} changed something");
     }
 
+    /// The lab's barrier, for all nodes that run Pacemaker and are neither cut off nor frozen.
+    pub fn settle(&self) {
+        self.settle_on(&[]);
+    }
+
+    /// The same for a cluster that must consist of these hosts.
+    pub fn settle_on(&self, hosts: &[&str]) {
+        if let Err(error) = self.lab.settle(hosts, SETTLE_TIMEOUT) {
+            panic!("{error}\n{}", self.state());
+        }
+    }
+
+    /// Runs a command that must succeed, and waits until the cluster has reacted.
+    pub fn change(&self, host: &str, line: &str) -> String {
+        let text = self.ok(host, line);
+        self.settle();
+        text
+    }
+
+    /// Waits for a particular outcome. To wait until the cluster has finished, use [`Cluster::settle`].
     pub fn until(&self, what: &str, holds: impl Fn(&Cluster) -> bool) {
         let waited = live::wait_until(WAIT_TIMEOUT, || holds(self));
         assert!(waited.is_some(), "not in time: {what}\n{}", self.state());

@@ -77,7 +77,7 @@ fn a_killed_container_leaves_no_address() {
     await_pair(&c);
     assert!(!c.ok("nodo1", "crm_mon -1").contains("Failed"));
 
-    c.ok("nodo1", "crm_attribute --name maintenance-mode --update true && crm_resource --wait");
+    c.change("nodo1", "crm_attribute --name maintenance-mode --update true");
     HOSTS.iter().for_each(|host| signal(&c, host, "TERM"));
     assert!(first.wait().unwrap().success() && second.wait().unwrap().success());
     assert!(has_address(&c, "nodo1"), "unmanaged addresses stay");

@@ -50,7 +50,7 @@ fn idle_connections_survive_while_their_holder_answers() {
     c.ok("nodo1", "nft delete table ip split");
     c.until("nodo2 gives the addresses up", |c| !c.ok("nodo2", "ip -o addr").contains(IPV4));
     c.all_online();
-    c.ok("nodo1", "crm_resource --wait");
+    c.settle();
     std::thread::sleep(REPORTING_TIME);
     links.iter().for_each(Link::assert_alive);
 }
@@ -72,7 +72,7 @@ fn connections_survive_an_outage_of_the_switch_but_not_a_takeover_meanwhile() {
     links.iter().for_each(Link::assert_alive);
 
     c.all_online();
-    c.ok("nodo1", "pcs resource clear vip && crm_resource --wait");
+    c.change("nodo1", "pcs resource clear vip");
     c.lab.cut("nodo1").unwrap();
     await_release();
     await_holder(&c, "nodo2");

@@ -120,7 +120,7 @@ fn a_crash_of_either_controller_ends_in_a_reset() {
             await_no_remains(&c, node);
         }
         c.all_online();
-        c.until("the cluster is idle", |c| c.run("nodo1", "crm_resource --wait").0 == 0);
+        c.settle();
     }
 }
 
@@ -138,7 +138,7 @@ fn a_failed_check_gets_no_handover() {
 fn a_unit_and_its_node_stop_afterwards_but_no_recovery_waits() {
     let Some(c) = serving_with_nginx("handover-unit") else { return };
     c.ok("nodo1", "pcs resource create other ocf:pacemaker:Dummy op monitor interval=1s");
-    c.ok("nodo1", "crm_resource --wait");
+    c.settle();
 
     let steps =
         [("nodo1", "nodo2", "relevo drain nodo1"), ("nodo2", "nodo1", "pcs cluster stop nodo2.example.com")];

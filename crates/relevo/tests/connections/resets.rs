@@ -42,7 +42,7 @@ fn a_restart_keeps_the_connections_and_a_stop_ends_them() {
         "nodo1",
         "pcs resource create slow ocf:pacemaker:Dummy op_sleep=1 && pcs constraint order slow then vip",
     );
-    c.ok("nodo1", "pcs constraint location vip prefers nodo1.example.com && crm_resource --wait");
+    c.change("nodo1", "pcs constraint location vip prefers nodo1.example.com");
     let server = Server::on(&c, "nodo1");
     let links = server.connect_both(&c, "host");
 
@@ -52,7 +52,7 @@ fn a_restart_keeps_the_connections_and_a_stop_ends_them() {
         "pcs resource restart vip",
         "crm resource restart slow",
     ] {
-        c.ok("nodo2", &format!("{restart} && crm_resource --wait"));
+        c.change("nodo2", restart);
         await_holder(&c, "nodo1");
         links.iter().for_each(Link::assert_alive);
     }
@@ -69,7 +69,8 @@ fn routed_connections_and_those_of_a_plain_address_are_left_alone() {
         "nodo1",
         "pcs resource create plain IPaddr2 ip=172.31.0.102 && pcs constraint colocation add plain with vip",
     );
-    c.ok("nodo1", "crm_resource --wait && sysctl -qw net.ipv4.ip_forward=1");
+    c.settle();
+    c.ok("nodo1", "sysctl -qw net.ipv4.ip_forward=1");
     c.ok(
         "nodo1",
         &format!(

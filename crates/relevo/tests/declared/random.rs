@@ -178,7 +178,8 @@ fn the_plan_names_the_actions_that_follow() {
             let text: String = file.0.iter().map(|words| words.join(" ") + "\n").collect();
             let output =
                 c.ok("nodo1", &format!("echo '{text}' | tee /root/file | relevo apply - --yes --prune"));
-            c.ok("nodo1", "crm_resource --wait && relevo apply /root/file --check --prune");
+            c.settle();
+            c.ok("nodo1", "relevo apply /root/file --check --prune");
 
             let actions = performed(&c);
             assert_eq!(planned(&output), actions, "seed {seed}, round {round}\n{text}\n{output}");

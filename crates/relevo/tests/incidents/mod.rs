@@ -377,7 +377,8 @@ fn another_node_pages_when_the_dc_cannot_and_an_accepted_stop_does_not() {
     o.configure("pcs constraint location backup avoids nodo1.example.com; relevo drain nodo2.example.com --allow-stop backup");
 
     o.c.ok(&dc, &format!("ip route add unreachable {}/32", o.server));
-    o.c.ok("nodo1", "pcs resource unmanage app && crm_resource --wait && rm /run/app.up");
+    o.c.change("nodo1", "pcs resource unmanage app");
+    o.c.ok("nodo1", "rm /run/app.up");
     o.until_says(
         "host",
         "tail -n 1 /run/inbox/pager",

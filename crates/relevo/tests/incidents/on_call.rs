@@ -75,7 +75,7 @@ impl OnCall {
 
     /// Runs commands on nodo1, and waits for the cluster to settle.
     pub fn configure(&self, commands: &str) {
-        self.c.ok("nodo1", &format!("(set -e; {commands}; crm_resource --wait)"));
+        self.c.change("nodo1", &format!("(set -e; {commands})"));
     }
 
     /// Creates a resource that runs on this node whenever it can. A node loses its agent when it reboots.

@@ -75,18 +75,18 @@ fn await_status(c: &Cluster, host: &str, words: &str) {
 /// Waits until these hosts form one cluster whose file is in force, and each address has one holder.
 fn await_agreement(c: &Cluster, hosts: &[&str], files: &Files) {
     let is_served = |ip: &&str| holders(c, ip).len() == usize::from(files.addresses.contains(ip));
-    let is_settled = |host: &&str| {
+    let follows_file = |host: &&str| {
         let cib = c.run(host, "cibadmin -Q").1;
         let in_force = c.run(host, "crm_attribute -q -G -n relevo-file").1;
         let agreed = cib.matches(&format!("name=\"#relevo-file\" value=\"{},", in_force.trim())).count();
         let ring = c.run(host, "sed -n 's/^ *ring: //p' /etc/corosync/corosync.conf").1;
         let reloaded = cib.matches(&format!(",{0},{0},false", ring.trim())).count();
-        agreed == hosts.len()
-            && reloaded == hosts.len()
-            && c.run(host, "crm_resource --wait --timeout 5s").0 == 0
+        agreed == hosts.len() && reloaded == hosts.len()
     };
     until(c, &format!("{hosts:?} follow {files:?}"), |_| {
-        hosts.iter().all(is_settled) && [IP, SECOND].iter().all(is_served)
+        hosts.iter().all(follows_file)
+            && c.lab.settle(hosts, Duration::ZERO).is_ok()
+            && [IP, SECOND].iter().all(is_served)
     });
 }
 

@@ -232,7 +232,7 @@ fn changes_that_would_leave_no_holder_or_two_are_refused() {
 fn a_removal_lists_the_moves_and_needs_force_to_stop_a_service() {
     let Some(c) = pair("vip-stranded") else { return };
     c.ok("nodo1", "pcs resource create data ocf:pacemaker:Dummy");
-    c.ok("nodo1", "pcs constraint location data avoids nodo2.example.com && crm_resource --wait");
+    c.change("nodo1", "pcs constraint location data avoids nodo2.example.com");
     let removal = format!("{} --remove-node nodo1", declare(&[12]));
     c.refused(&format!("{removal} --dry-run"), "would not work on any remaining node: data");
 

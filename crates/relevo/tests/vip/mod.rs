@@ -55,12 +55,12 @@ fn await_listed(c: &Cluster, text: &str, count: usize) {
     c.until(&format!("{count} times '{text}'"), |c| {
         c.run("nodo1", "relevo vip").1.matches(text).count() == count
     });
-    c.ok("nodo1", "crm_resource --wait");
+    c.settle();
 }
 
 /// Changes whenever the resource is started or stopped.
 fn calls(c: &Cluster, id: &str) -> String {
-    c.ok("nodo2", "crm_resource --wait");
+    c.settle();
     c.ok(
         "nodo2",
         &format!("cibadmin -Q -A \"//lrm_rsc_op[@id='{id}_last_0']\" | grep -o 'call-id=[^ ]*' | sort"),

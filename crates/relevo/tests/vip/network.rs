@@ -56,7 +56,7 @@ fn an_address_that_no_node_can_have_does_not_disturb_the_others() {
     c.ok("nodo1", "pcs resource update vip op monitor interval=1s");
     assert_eq!(calls(&c, "vip-address"), before);
 
-    c.ok("nodo1", "pcs node standby && crm_resource --wait");
+    c.change("nodo1", "pcs node standby");
     await_on(&c, IP, "nodo2");
 
     c.ok("nodo2", &format!("{UPLINK} && {IPV6}"));
@@ -76,7 +76,7 @@ fn one_watcher_restores_routes_and_reports_second_holders() {
     await_on(&c, "10.1.0.100", "nodo1");
     assert_eq!(c.ok("nodo1", WATCHERS).lines().count(), 1);
 
-    c.ok("nodo1", "pcs resource op remove far-route monitor && crm_resource --wait");
+    c.change("nodo1", "pcs resource op remove far-route monitor");
     for fault in
         ["ip route del 198.51.100.0/24", r"printf 'link set eth1 down\nlink set eth1 up\n' | ip -batch -"]
     {

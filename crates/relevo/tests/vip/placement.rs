@@ -37,7 +37,7 @@ fn hosts_that_run_the_same_setup_at_once_get_one_cluster_that_follows_its_prefer
     c.ok("nodo1", "rm /run/sick");
     await_only_on(&c, "nodo1");
 
-    c.ok("nodo1", "relevo vip move vip nodo2 && crm_resource --wait");
+    c.change("nodo1", "relevo vip move vip nodo2");
     assert!(has(&c, "nodo2", IP));
     assert!(c.run("nodo1", "relevo status").1.contains("relevo vip move vip --undo"));
     c.ok("nodo2", "touch /run/sick");

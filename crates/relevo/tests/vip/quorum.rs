@@ -14,11 +14,12 @@ fn holders(c: &Cluster, ip: &str) -> Vec<&'static str> {
     NODES.into_iter().filter(|node| has(c, node, ip)).collect()
 }
 
-fn await_listed_on(c: &Cluster, node: &str, text: &str, count: usize) {
+fn await_listed_on(c: &Cluster, partition: &[&str], text: &str, count: usize) {
+    let node = partition[0];
     c.until(&format!("{node} lists '{text}' {count} times"), |c| {
         c.run(node, "relevo vip").1.matches(text).count() == count
     });
-    c.ok(node, "crm_resource --wait");
+    c.settle_on(partition);
 }
 
 #[test]
@@ -52,7 +53,7 @@ fn four_nodes_serve_without_quorum_and_end_with_the_first_holder() {
     for node in ["nodo3", "nodo4"] {
         c.ok(node, "nft delete table inet f");
     }
-    await_listed_on(&c, "nodo1", ": healthy", 8);
+    await_listed_on(&c, &NODES, ": healthy", 8);
     assert_eq!((holders(&c, IP), holders(&c, BOUND).len()), (vec!["nodo2"], 1));
     c.ok("nodo1", "relevo vip remove bound");
 
@@ -62,7 +63,7 @@ fn four_nodes_serve_without_quorum_and_end_with_the_first_holder() {
         c.ok(node, BLOCK_FIRST_HALF);
     }
     c.ok("nodo1", "pcs cluster start nodo3 nodo4");
-    await_listed_on(&c, "nodo3", &format!("serves {IP}"), 2);
+    await_listed_on(&c, &NODES[2..], &format!("serves {IP}"), 2);
     assert_eq!(holders(&c, IP), ["nodo2"]);
 
     // The last node serves after its own boot, and reports no outage.

@@ -126,7 +126,7 @@ fn an_address_is_removed_alone_and_the_id_stays(c: &Cluster) {
     assert_eq!(rows(), ["vip 172.31.0.100,"]);
 
     let starts = [start_of("vip-address"), start_of("app")];
-    c.ok("nodo1", "relevo vip remove 172.31.0.100 && crm_resource --wait");
+    c.change("nodo1", "relevo vip remove 172.31.0.100");
     assert!(!has(c, "nodo2", "172.31.0.100") && has(c, "nodo2", "172.31.0.101"));
     assert_eq!([start_of("vip-address"), start_of("app")], starts);
     assert!(c.ok("nodo1", "relevo vip").contains("a dependent resource needs it: app"));

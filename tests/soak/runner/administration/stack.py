@@ -1,7 +1,6 @@
 """The cluster of one stack, whose nodes are started only by the administrator."""
 
 import os
-import time
 from collections import Counter
 from collections.abc import Iterable
 from pathlib import Path
@@ -14,12 +13,6 @@ from .configuration import HOSTS, SERVICES
 
 # The limit for a command, and for a cluster to come to rest.
 PATIENCE_S = 60
-POLL_S = 0.6
-
-
-def is_set(state: Element, attribute: str) -> bool:
-    """Newer versions write a time in place of `true` and `online`."""
-    return state.get(attribute, "0") not in ("0", "false", "offline")
 
 
 class Stack(Bed):
@@ -66,41 +59,16 @@ class Stack(Bed):
             self.cib = self.await_rest(self.running)
 
     def await_rest(self, hosts: Iterable[str]) -> Element:
-        """Waits until just these hosts have joined, and their DC is idle twice in a row with the same CIB."""
-        deadline = time.monotonic() + PATIENCE_S
-        previous = None
-        while True:
-            time.sleep(POLL_S)
-            for host, boot in self.running.items():
-                if self.lab.init(host) != boot:
-                    raise ScenarioError(f"{host} lost its power")
+        """Waits until just these hosts form a cluster that is at rest, and returns its CIB."""
+        members = sorted(hosts)
+        reason = self.lab.unrest(members, PATIENCE_S)
+        for host, boot in self.running.items():
+            if self.lab.init(host) != boot:
+                raise ScenarioError(f"{host} lost its power")
+        if reason:
+            raise ScenarioError(reason)
 
-            try:
-                cib = self._idle_cib(sorted(hosts))
-            except ScenarioError as error:
-                complaint = str(error)
-                previous = None
-            else:
-                if cib.attrib == previous:
-                    return cib
-                complaint = "the CIB keeps changing"
-                previous = cib.attrib
-
-            if time.monotonic() > deadline:
-                raise ScenarioError(complaint)
-
-    def _idle_cib(self, hosts: list[str]) -> Element:
-        cib = self.query(hosts[0], "cibadmin --query")
+        cib = self.query(members[0], "cibadmin --query")
         if cib is None:
-            raise ScenarioError(f"{hosts[0]} gives no CIB")
-
-        members = [state for state in cib.findall("status/node_state") if is_set(state, "in_ccm")]
-        joined = [state for state in members if is_set(state, "crmd") and state.get("join") == "member"]
-        names = {state.get("id"): state.get("uname", "") for state in joined}
-        if sorted(name.partition(".")[0] for name in names.values()) != hosts:
-            raise ScenarioError(f"the nodes that have joined are {sorted(names.values())}")
-
-        dc = names.get(cib.get("dc-uuid"))
-        if dc is None or "S_IDLE" not in self.on(hosts[0], f"crmadmin --status {dc} 2>&1", 5).output:
-            raise ScenarioError("there is no idle DC")
+            raise ScenarioError(f"{members[0]} gives no CIB")
         return cib

@@ -4,7 +4,6 @@ import re
 import time
 from contextlib import contextmanager
 
-from live.checks import wait_until
 from live.client import requests
 from live.lab import LabError
 
@@ -81,8 +80,8 @@ class StandbyJudge(Judge):
         with contextmanager(faults.arrange)(cluster, active, device_node) as has_arrived:
             if not has_arrived:
                 outcome.add(Verdict.DEGRADED, f"the resources did not move to {active} and {device_node}")
-            elif not wait_until(lambda: health.busy_dc(cluster, outcome.roles["dc"]) is None, self._patience_s):
-                outcome.add(Verdict.DEGRADED, "the DC is not idle after the switchover")
+            else:
+                outcome.add(Verdict.DEGRADED, cluster.lab.unrest(cluster.setup.nodes, round(self._patience_s)))
 
         for node in serving:
             outcome.add(Verdict.FENCED, node.fencing())

@@ -237,6 +237,11 @@ impl Incidents {
         self.roles.keeper(self.now.monotonic_ms) == Some(&self.node)
     }
 
+    /// Whether the table does not follow the health yet, because a node has just joined.
+    pub fn is_merging(&self) -> bool {
+        self.now.monotonic_ms < self.roles.joined_ms + MERGING_MS
+    }
+
     /// The others merge their tables with this node's. They must do so before it begins to keep the table, or it would not
     /// know the incidents that were opened in its absence.
     fn is_expected_keeper(&self) -> bool {
@@ -451,7 +456,7 @@ impl Incidents {
         if now.monotonic_ms >= self.comparison_ms {
             self.compare();
         }
-        if now.monotonic_ms < self.roles.joined_ms + MERGING_MS {
+        if self.is_merging() {
             return;
         }
 

@@ -20,6 +20,17 @@ const GROUP_MODE: u32 = 0o640;
 const PRIVATE_MODE: u32 = 0o600;
 /// Exists on the disk while the daemon runs. Unlike a field of the table, it can be removed at the exit without a flush.
 const RUNNING_FILE: &str = "story.running";
+/// Has the [`Progress`], for `relevo lab settle`.
+const PROGRESS_FILE: &str = "assessed";
+
+/// Which CIB the published table describes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Progress {
+    /// Another node assesses the health.
+    Follows,
+    Outdated,
+    Assessed(cib::Version),
+}
 
 /// `None` if this node has never kept a table. The peers restore one that is damaged.
 pub fn load(log: &Log) -> Option<Stored> {
@@ -52,6 +63,7 @@ fn json(value: &impl serde::Serialize) -> Vec<u8> {
 pub struct Files {
     mode: u32,
     facts: Option<Facts>,
+    progress: Option<Progress>,
     /// The files that wait for room below `/run`, and the table that waits for the disk's thread.
     unpublished: Vec<(&'static str, Vec<u8>)>,
     unsaved: Option<Vec<u8>>,
@@ -69,7 +81,15 @@ impl Files {
                 let _ = write(event_store::DIRECTORY, TABLE_FILE, PRIVATE_MODE, &table);
             }
         });
-        Files { mode: PRIVATE_MODE, facts: None, unpublished: Vec::new(), unsaved: None, disk, writer }
+        Files {
+            mode: PRIVATE_MODE,
+            facts: None,
+            progress: None,
+            unpublished: Vec::new(),
+            unsaved: None,
+            disk,
+            writer,
+        }
     }
 
     pub fn set_acls(&mut self, has_acls: bool) {
@@ -105,9 +125,26 @@ impl Files {
         }
     }
 
+    /// Call after [`Files::publish`].
+    pub fn publish_progress(&mut self, progress: Progress) {
+        if self.progress == Some(progress) {
+            return;
+        }
+
+        let text = match progress {
+            Progress::Follows => String::new(),
+            Progress::Outdated => "outdated".into(),
+            Progress::Assessed(version) => version.to_string(),
+        };
+        if self.unpublished.is_empty() && write(DIRECTORY, PROGRESS_FILE, GROUP_MODE, text.as_bytes()).is_ok()
+        {
+            self.progress = Some(progress);
+        }
+    }
+
     /// Withdraws what describes the present, and waits for the disk.
     pub fn close(self) {
-        for name in [FACTS_FILE, CURRENT_FILE] {
+        for name in [FACTS_FILE, CURRENT_FILE, PROGRESS_FILE] {
             let _ = fs::remove_file(Path::new(DIRECTORY).join(name));
         }
         let _ = fs::remove_file(Path::new(event_store::DIRECTORY).join(RUNNING_FILE));

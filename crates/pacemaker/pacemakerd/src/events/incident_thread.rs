@@ -15,7 +15,7 @@ use health::{Facts, Health};
 use xml::Document;
 
 use crate::events::announcements::{Announcer, now_ms};
-use crate::events::incident_files::{self, Files};
+use crate::events::incident_files::{self, Files, Progress};
 use crate::events::{event_store, host, notifier};
 use crate::log::Log;
 
@@ -96,6 +96,7 @@ pub fn start(node: String, log: Log, announcer: Announcer) -> (Inbox, Arc<Demand
             incidents: Incidents::new(now(), node, crate::daemon::random_uuid(), stored.unwrap_or_default()),
             files: Files::start(),
             assessed: None,
+            version: None,
             mask: None,
             last_failed: None,
             needs_import: is_first_start,
@@ -116,6 +117,8 @@ struct Worker {
     files: Files,
     /// The facts with which the health was last determined or requested.
     assessed: Option<Facts>,
+    /// The version of the CIB that was last assessed, unless the facts or the partition have changed since.
+    version: Option<cib::Version>,
     /// The secrets of the configuration with which the daemon has started.
     mask: Option<Mask>,
     /// The resource whose failure the previous event reported.
@@ -156,7 +159,10 @@ impl Worker {
             Some(Input::Event(entry)) => {
                 self.incidents.handle_event(now, event_store::completed(*entry, &mut self.last_failed));
             }
-            Some(Input::Partition(partition)) => self.incidents.handle_partition(now, partition),
+            Some(Input::Partition(partition)) => {
+                self.version = None;
+                self.incidents.handle_partition(now, partition);
+            }
             Some(Input::Configuration { targets, has_acls }) => {
                 self.incidents.handle_targets(targets);
                 self.files.set_acls(has_acls);
@@ -183,9 +189,19 @@ impl Worker {
             // An empty table on the disk would prevent the import.
             if self.mask.is_some() {
                 self.files.publish(&mut self.incidents);
+                self.files.publish_progress(self.progress());
             }
         }
         self.execute();
+    }
+
+    fn progress(&self) -> Progress {
+        match self.version {
+            _ if self.incidents.is_merging() => Progress::Outdated,
+            _ if !self.incidents.is_keeper() => Progress::Follows,
+            Some(version) => Progress::Assessed(version),
+            None => Progress::Outdated,
+        }
     }
 
     fn import(&mut self) {
@@ -218,12 +234,14 @@ impl Worker {
         }
         if self.assessed.as_ref() != Some(self.incidents.facts()) {
             self.assessed = Some(self.incidents.facts().clone());
+            self.version = None;
             self.demand.is_outdated.store(true, Ordering::Relaxed);
             self.announcer.wake();
         }
     }
 
     fn assess(&mut self, now: Now, cib: Document, fencing: &Document, members: &[String]) {
+        self.version = Some(cib::Version::of(cib.root_element()));
         let began_ms = sys::clock::monotonic_ms();
         // The scheduler's own thread reports an input on which it fails.
         let health =
