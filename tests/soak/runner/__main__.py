@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -15,7 +15,7 @@ from random import Random
 
 from live.lab import LabError
 
-from . import administration, standby
+from . import administration, standby, virtual_ip
 from .cluster import Cluster
 from .configuration import Setup, Topology
 from .judge import NO_EFFECT, PANIC, Judge, Outcome, Verdict
@@ -49,12 +49,29 @@ STANDBY_SELF_TESTS = (
     ("0 8 fail active db monitor", 5, {Verdict.INTERRUPTED}),
     ("0 6 slow active app start 3; 0.2 2 crash active app", 5, {Verdict.UNSERVED}),
 )
+VIP_SELF_TESTS = (("0 0 sabotage app unserved; 1 4 sick app", 10, {Verdict.UNSERVED}),)
 # Log messages that no sabotage can cause, and whether each is a panic. Upstream logs the second when a step kills its
 # scheduler.
 LOG_SELF_TESTS = (
     ("the scheduler failed on this configuration", True),
     ("Connection to the scheduler failed", False),
 )
+
+
+@dataclass(frozen=True)
+class Mode:
+    cluster: type[Cluster]
+    judge: type[Judge]
+    choices: Callable[[Setup], list[str]]
+    random_plan: Callable[[Random, Setup, list[str]], Plan]
+
+
+def mode_of(setup: Setup) -> Mode:
+    if setup.has_only_address:
+        return Mode(virtual_ip.VipCluster, virtual_ip.VipJudge, virtual_ip.choices, virtual_ip.random_plan)
+    if setup.spares_active_node:
+        return Mode(Cluster, standby.StandbyJudge, standby.choices, standby.random_plan)
+    return Mode(Cluster, Judge, choices, random_plan)
 
 
 def numbered(plans: list[Plan]) -> Iterator[tuple[str, Plan]]:
@@ -73,9 +90,9 @@ class Run:
         """Plays labelled plans on one new cluster, so that history and leaks add up, until the first verdict."""
         outcomes = []
         played = []
-        with Cluster(self.program, self.setup) as cluster:
-            judge_type = standby.StandbyJudge if self.setup.spares_active_node else Judge
-            judge = judge_type(cluster, self.patience_s)
+        mode = mode_of(self.setup)
+        with mode.cluster(self.program, self.setup) as cluster:
+            judge = mode.judge(cluster, self.patience_s)
             start = judge.await_start()
             if start.verdicts:
                 self._preserve(cluster, "start", start)
@@ -112,7 +129,7 @@ class Run:
 
 def explore(run: Run, seed: int, seconds: float, allowed: list[str], store: Store) -> bool:
     deadline = time.monotonic() + seconds
-    choose_plan = standby.random_plan if run.setup.spares_active_node else random_plan
+    choose_plan = mode_of(run.setup).random_plan
 
     def random_rounds() -> Iterator[tuple[str, Plan]]:
         number = 1
@@ -196,7 +213,11 @@ def self_test(run: Run) -> bool:
 
     noticed: set[Verdict] = set()
     missed: set[Verdict] = set()
-    for setup, tests in ((Setup(), SELF_TESTS), (Setup(spares_active_node=True), STANDBY_SELF_TESTS)):
+    for setup, tests in (
+        (Setup(), SELF_TESTS),
+        (Setup(spares_active_node=True), STANDBY_SELF_TESTS),
+        (Setup(Topology.FILE, has_only_address=True), VIP_SELF_TESTS),
+    ):
         for text, patience_s, expected in tests:
             case = Run(run.program, setup, patience_s, run.logs / "self-test", keeps_failed_lab=False)
             verdicts = case.verdicts([parse(text)])
@@ -236,6 +257,7 @@ def argument_parser() -> argparse.ArgumentParser:
     add("--plan", action="append", default=[], help="play this plan; repeat the option for further rounds")
     add("--shared-with-upstream", metavar="VERDICT,...", help="the last plan may get these verdicts, as on upstream")
     add("--standby", action="store_true", help="give faults only to standbys; the active node must be left alone")
+    add("--vip", action="store_true", help="run only an address of relevo vip, whose clients hold connections")
     add("--administration", action="store_true", help="play an administrator's steps on Relevo and on upstream")
     add("--steps", type=int, default=100, help="with --administration: how many random steps to compare")
     add("--minimise", action="store_true", help="drop the steps of the last plan that its verdict does not need")
@@ -256,6 +278,7 @@ def setup_of(options: argparse.Namespace) -> Setup:
         options.upstream,
         options.corosync != "relevo",
         options.standby,
+        options.vip or options.topology == Topology.FILE,
     )
 
 
@@ -271,7 +294,7 @@ def shared_verdicts(options: argparse.Namespace) -> set[str]:
 
 
 def known_kinds(setup: Setup) -> list[str]:
-    return standby.choices(setup) if setup.spares_active_node else choices(setup)
+    return mode_of(setup).choices(setup)
 
 
 def check_options(setup: Setup, plans: list[Plan], allowed: list[str]) -> None:
@@ -280,6 +303,11 @@ def check_options(setup: Setup, plans: list[Plan], allowed: list[str]) -> None:
         targets = [*standby.ROLES, *setup.hosts]
         if setup.topology not in (Topology.FENCED, Topology.MIXED):
             raise ValueError("--standby needs the topology fenced or mixed")
+    if setup.has_only_address:
+        if setup.topology not in (Topology.FENCED, Topology.UNFENCED, Topology.FILE):
+            raise ValueError("--vip needs the topology fenced, unfenced or file")
+        if setup.spares_active_node or setup.is_upstream or setup.has_upstream_corosync or setup.transport != "knet":
+            raise ValueError("--vip cannot be combined with --standby, --upstream, --corosync or --transport")
     if any(step.target not in targets for plan in plans for step in plan):
         raise ValueError(f"the target of a step must be one of: {', '.join(targets)}")
     if not set(allowed) <= set(known_kinds(setup)):

@@ -65,6 +65,9 @@ class Cluster(Bed):
 
         for host in self.setup.hosts:
             self.lab.command("boot", host)
+        self._watch()
+
+    def _watch(self) -> None:
         watchers = [threading.Thread(target=self._watch_power, args=(host,)) for host in self.setup.hosts]
         for watcher in (*watchers, threading.Thread(target=self._watch_address)):
             watcher.start()
@@ -90,18 +93,22 @@ class Cluster(Bed):
             f"cd {files}; cp -a var-lib seed; mount -t tmpfs -o size={VAR_LIB_SIZE} tmpfs var-lib; cp -a seed/. var-lib"
         )
 
+    def _after_boot(self, host: str) -> bool:
+        """Starts an upstream node, which by itself would start Relevo. This is repeated until it succeeds."""
+        return host not in self.setup.upstream_nodes or self.start(host)
+
     def _watch_power(self, host: str) -> None:
-        """Logs power changes. Also starts an upstream node after each boot, which by itself would start Relevo."""
+        """Logs power changes, and completes each boot."""
         last = None
         needs_start = False
         while not self._closed.wait(0.2):
             init = self.lab.init(host)
             if init != last:
                 self.ledger.note(f"{host} is {'on' if init else 'off'}")
-                needs_start = init is not None and host in self.setup.upstream_nodes
+                needs_start = init is not None
                 last = init
             if needs_start:
-                needs_start = not self.start(host)
+                needs_start = not self._after_boot(host)
 
     def _watch_address(self) -> None:
         """Logs the holders of the virtual IP, whose agent does not write to the ledger."""

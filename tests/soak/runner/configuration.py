@@ -29,6 +29,7 @@ class Topology(StrEnum):
     LEVELS = "levels"
     REMOTE = "remote"
     MIXED = "mixed"
+    FILE = "file"
 
 
 @dataclass(frozen=True)
@@ -40,6 +41,8 @@ class Setup:
     has_upstream_corosync: bool = False
     # Only standbys have faults.
     spares_active_node: bool = False
+    # The only service is an address of `relevo vip`.
+    has_only_address: bool = False
 
     @property
     def options(self) -> list[str]:
@@ -48,6 +51,7 @@ class Setup:
             "--upstream": self.is_upstream,
             "--corosync=upstream": self.has_upstream_corosync,
             "--standby": self.spares_active_node,
+            "--vip": self.has_only_address,
         }
         values = [f"--topology={self.topology}", f"--nodes={self.node_count}", f"--transport={self.transport}"]
         return values + [flag for flag, is_set in flags.items() if is_set]
@@ -69,7 +73,7 @@ class Setup:
 
     @property
     def has_fencing(self) -> bool:
-        return self.topology != Topology.UNFENCED
+        return self.topology not in (Topology.UNFENCED, Topology.FILE)
 
     @property
     def has_fence_races(self) -> bool:
@@ -99,6 +103,8 @@ class Setup:
         """The system services of a host, in the order in which they start."""
         if host == REMOTE:
             return ["pacemaker_remote"]
+        if self.topology == Topology.FILE:
+            return ["relevo"]
         if self.topology == Topology.QDEVICE:
             return ["corosync", "corosync-qdevice", "pacemaker"]
         return ["corosync", "pacemaker"]

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from live.checks import wait_until
+from live.client import CLIENT_HOST
 from live.faults import ON_ARRIVAL, packet_filter, without_new_processes
 
 from .cluster import VAR_LIB_SIZE, Cluster
@@ -414,6 +415,33 @@ def stop(cluster: Cluster, node: str) -> Fault:
     cluster.start(node)
 
 
+@kind(0, lasts=(0, 4, 10))
+def service(cluster: Cluster, node: str) -> Fault:
+    """Stops the node's system services."""
+    yield cluster.on(node, f"systemctl stop {' '.join(reversed(cluster.setup.units(node)))}", 90).ok
+    cluster.start(node)
+
+
+@kind(0)
+def sick(cluster: Cluster, node: str) -> Fault:
+    """Fails the check of `--vip`."""
+    yield cluster.on(node, "touch /run/sick").ok
+    cluster.on(node, "rm -f /run/sick")
+
+
+@kind(0, lasts=(0, 4))
+def edit(cluster: Cluster, node: str) -> Fault:
+    """Changes the file of `relevo run` on one node, and at the end on the others."""
+    interval = f'interval = "{1000 + next(serial) % 1000}ms"'
+    script = f"cd /etc/relevo && sed -i '/^interval/d' relevo.toml && echo '{interval}' >>relevo.toml"
+    script += " && systemctl reload relevo"
+
+    yield cluster.on(node, script, 60).ok
+    for other in cluster.setup.nodes:
+        if other != node:
+            cluster.on(other, script, 60)
+
+
 @kind(2, "-7200", "7200", lasts=(0, 4))
 def clock(cluster: Cluster, node: str, step_s: str) -> Fault:
     """Restarts a node as if its clock had been set meanwhile.
@@ -482,6 +510,7 @@ def sabotage(cluster: Cluster, node: str, verdict: str) -> Fault:
         "degraded": "cibadmin --delete --xpath \"//op[@id='app-monitor']\"",
         "overlap": f"{start} & {start}; wait",
         "panic": f"kill -ABRT $(pgrep -x {PROCESS_NAMES['controld']})",
+        "unserved": "nft 'table ip deaf { chain in { type filter hook input priority 0; tcp flags rst drop; }; }'",
         "growth": "touch /run/leak-{1..100}",
     }
-    return command(cluster, node, scripts[verdict])
+    return command(cluster, CLIENT_HOST if verdict == "unserved" else node, scripts[verdict])

@@ -33,8 +33,8 @@ PANIC = re.compile(r"panicked at|Internal error|terminated with signal (4|6|7|11
 ALLOWED_GROWTH = {"kB": 20_000, "descriptors": 25, "threads": 8, "files": 60, "zombies": 5}
 # Prints lines of OWNER UNIT VALUE.
 MEASURE = """
-    for name in corosync pacemakerd pacemaker-contr pacemaker-remot; do
-        pid=$(pgrep -ox $name) || continue
+    for name in corosync pacemakerd pacemaker-contr pacemaker-remot pcsd run watch-network; do
+        pid=$(pgrep -ox $name || pgrep -of "^[^ ]*relevo (healthcheck )?$name") || continue
         awk -v name=$name '/^RssAnon/ {print name, "kB", $2} /^Threads/ {print name, "threads", $2}' /proc/$pid/status
         echo $name descriptors $(ls /proc/$pid/fd | wc -l)
     done
