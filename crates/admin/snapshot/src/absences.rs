@@ -123,6 +123,17 @@ pub(crate) fn unify_remedies(snapshot: &Snapshot, findings: &mut [Finding]) {
     }
 }
 
+/// If no replica can be promoted, the absent node may have the newest data. Its return is a better step than a mere query.
+pub(crate) fn await_primary(snapshot: &Snapshot, node: &str, finding: &mut Finding) {
+    let lacks_primary =
+        finding.problems.iter().any(|it| it.reason == Reason::NoPrimary && it.origin == Origin::Fault);
+    let is_query = matches!(finding.remedy, Some(Remedy::ShowPromotionScores | Remedy::ShowAttributes));
+    let is_offline = snapshot.node(node).is_some_and(|it| it.state == NodeState::Offline);
+    if lacks_primary && is_query && is_offline {
+        finding.remedy = Some(remedy(snapshot, node));
+    }
+}
+
 /// Whether a warning only asks for the return of a node whose absence has been silenced.
 pub(crate) fn is_silenced_with_node(snapshot: &Snapshot, finding: &Finding) -> bool {
     let Some(node) = finding.awaited_node().filter(|_| finding.severity == Severity::Notice) else {

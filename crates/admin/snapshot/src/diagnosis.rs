@@ -80,6 +80,9 @@ impl Diagnosis<'_, '_> {
         for finding in findings.iter_mut() {
             evidence::add(self.snapshot, finding);
             offer_standby_node(self.snapshot, self.trials, finding);
+            if let Some(node) = absence.and_then(|it| it.node.as_ref()) {
+                absences::await_primary(self.snapshot, node, finding);
+            }
         }
         crate::rolling::keep_node_drained(findings);
 

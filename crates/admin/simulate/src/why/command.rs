@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use base::ExitCode;
 use base::iso8601::Zone;
+use cib_model::text::clone_strip;
 use cib_model::vip::{self, Part};
 use health::{Health, Verdict};
 use scheduler::{Schedule, Settings};
@@ -82,9 +83,7 @@ fn run(
     };
 
     match resource {
-        Some(id) if !args.json && is_unseen(id) => {
-            Ok(format!("{note}The state of {id} is not known from here.\n{health_text}"))
-        }
+        Some(id) if !args.json && is_unseen(id) => Ok(note + &not_known(id) + &health_text),
         Some(id) => {
             let answers = explain(&schedule, id).ok_or_else(|| unknown(&schedule, id))?;
             let diagnoses = diagnose(&schedule, &options, &answers);
@@ -104,11 +103,22 @@ fn run(
             } else {
                 let is_hidden =
                     |id: &str| health.as_ref().is_some_and(|it| it.hides(id.split(':').next().unwrap_or(id)));
-                let answers = answers.filter(|it| !is_hidden(&it.resource));
-                note + &short(&schedule, answers) + &health_text + &protection.unwrap_or_default()
+                let (unseen, answers): (Vec<_>, Vec<_>) = answers
+                    .filter(|it| !is_hidden(&it.resource))
+                    .partition(|it| is_unseen(clone_strip(&it.resource)));
+                let unseen =
+                    BTreeSet::from_iter(unseen.iter().map(|it| not_known(clone_strip(&it.resource))));
+                note + &String::from_iter(unseen)
+                    + &short(&schedule, answers.into_iter())
+                    + &health_text
+                    + &protection.unwrap_or_default()
             })
         }
     }
+}
+
+fn not_known(id: &str) -> String {
+    format!("The state of {id} is not known from here.\n")
 }
 
 /// The health of one resource and its members, or of the cluster.

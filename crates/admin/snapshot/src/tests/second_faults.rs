@@ -5,7 +5,7 @@ use health::{Failover, Level};
 use serde_json::json;
 
 use super::alerts::{Dc, failed_check, lost, with_property};
-use super::blocks::{blocks, cluster, primitives};
+use super::blocks::{PROMOTABLE, blocks, cluster, primitives};
 use super::*;
 
 /// A check of the virtual IP `a`.
@@ -270,4 +270,33 @@ fn a_pending_fencing_names_the_services_that_wait_for_it() {
         .replace("uname='n3' in_ccm='true' crmd='online'", "uname='n3' in_ccm='false' crmd='offline'");
     let title = &blocks(&of_text(&cib, &Outside::default()))[0][0];
     assert!(title.starts_with("n3 is waiting to be fenced") && title.ends_with("a may be down"), "{title}");
+}
+
+#[test]
+fn a_missing_primary_names_the_node_that_was_stopped() {
+    let cib = cluster(PROMOTABLE, &[&["db", "master-db=-1"], &["db", "master-db=-1"], &["offline"]]);
+    let mut dc = Dc::new(3, 2);
+    dc.note(json!({"event": "left", "node": "n3"}));
+    dc.run(&cib);
+
+    let block = &dc.incident().blocks()[0];
+    assert!(block.summary().contains("n3 is offline"), "{block:?}");
+    assert_eq!(block.steps[0].text, "pcs cluster start n3");
+}
+
+#[test]
+fn what_was_measured_after_a_loss_of_quorum_is_not_the_whole_downtime() {
+    let service = primitives(&["a"]);
+    let mut dc = Dc::new(3, 2);
+    for event in [lost("n2"), lost("n3"), json!({"event": "quorum", "has": false})] {
+        dc.note(event);
+    }
+    dc.run(
+        &cluster(&service, &[&[], &["offline"], &["offline"]]).replace("have-quorum='1'", "have-quorum='0'"),
+    );
+    dc.run(&cluster(&service, &[&["a:full"], &["a:full"], &["offline"]]));
+    dc.run(&cluster(&service, &[&["a"], &[], &[]]));
+
+    let impact = dc.incidents.table().rows[0].incident.brief(0).impact.english;
+    assert!(impact.starts_with("the downtime without quorum is unknown"), "{impact}");
 }

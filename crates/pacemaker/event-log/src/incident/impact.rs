@@ -211,13 +211,30 @@ impl Incident {
             || self.was_contested
             || !self.unobserved.is_empty()
             || self.outages.iter().any(|it| it.is_unobserved)
-            || matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. })
             || matches!(self.trigger, Trigger::ClusterInterrupted { .. })
+            || self.has_lacked_quorum()
+    }
+
+    fn has_lacked_quorum(&self) -> bool {
+        matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. })
             || self.cause.as_ref().is_some_and(|it| it.reason == Reason::NoQuorum)
     }
 
     /// The outages that have been observed, and the time for which a check has failed on all nodes.
     fn downtime(&self, now_ms: i64) -> Option<Text> {
+        let measured = self.measured_downtime(now_ms)?;
+        if !self.has_lacked_quorum() {
+            return Some(measured);
+        }
+
+        // The other services may have been down for all that time.
+        Some(text!(
+            "the downtime without quorum is unknown; {measured}",
+            "se desconoce la inactividad sin quórum; {measured:#}"
+        ))
+    }
+
+    fn measured_downtime(&self, now_ms: i64) -> Option<Text> {
         let observed = self.outages.iter().filter(|it| !it.is_unobserved);
         let (kept, others): (Vec<&Outage>, _) = observed.partition(|it| it.is_address_kept);
         // The service may also have been down while its check was failing everywhere.
