@@ -8,7 +8,7 @@ use base::{Score, Task};
 use cib_model::nvset::{self, SetKind};
 use cib_model::status;
 use cib_model::text::interval_ms;
-use cib_model::vip::Level;
+use cib_model::vip::{Level, UNIT_INACTIVE, UNIT_SUFFIX};
 use scheduler::graph::Action;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx};
 use xml::Document;
@@ -27,6 +27,10 @@ impl Write {
     fn now(attribute: &str, value: Option<&str>) -> Write {
         Write { attribute: attribute.into(), value: value.map(str::to_string), is_late: false }
     }
+
+    fn late(attribute: &str, value: Option<&str>) -> Write {
+        Write { is_late: true, ..Write::now(attribute, value) }
+    }
 }
 
 /// What the agent of a resource writes on one node.
@@ -36,6 +40,8 @@ pub struct Writer {
     on_stop: Vec<Write>,
     /// The values of `on_start` hold only if the agent's check passes.
     is_check: bool,
+    /// The systemd unit that a check needs.
+    unit: Option<String>,
 }
 
 impl Writer {
@@ -69,24 +75,34 @@ impl Writer {
                     on_start: vec![Write::now(&name, Some(&value("active_value", "1")))],
                     on_stop: vec![Write::now(&name, Some(&value("inactive_value", "0")))],
                     is_check: false,
+                    unit: None,
                 });
             }
             ("relevo", "healthcheck") => {
                 let stable = stable_attribute(id);
                 let healthy = Write::now(id, Some(&Level::Healthy.score().to_string()));
                 (
-                    vec![healthy, Write { is_late: true, ..Write::now(&stable, Some("1")) }],
-                    vec![Write::now(id, None), Write::now(&stable, None)],
+                    vec![healthy, Write::late(&stable, Some("1"))],
+                    vec![
+                        Write::now(id, None),
+                        Write::now(&stable, None),
+                        Write::now(&format!("{id}{UNIT_SUFFIX}"), None),
+                    ],
                 )
             }
             _ => return None,
         };
-        Some(Writer { on_start, on_stop, is_check: true })
+        let unit = state.parameters_on(index, node).get("unit").map(|name| unit_name(name).to_string());
+        Some(Writer { on_start, on_stop, is_check: true, unit })
     }
 
     pub(crate) fn attributes(&self) -> impl Iterator<Item = &str> {
         self.on_start.iter().map(|write| write.attribute.as_str())
     }
+}
+
+fn unit_name(name: &str) -> &str {
+    name.trim_end_matches(".service")
 }
 
 /// A configured resource that sets an attribute while it runs, unless one of those is active on the node.
@@ -109,6 +125,8 @@ pub(crate) struct Writers {
     late: BTreeMap<(String, String), Option<String>>,
     /// The checks that are taken to pass, by node and attribute.
     pub assumed: BTreeMap<(String, String), String>,
+    /// The attributes that only a quick restart of this resource preserves, by node and attribute.
+    pub preserved: BTreeMap<(String, String), String>,
     /// The attributes that have been written.
     pub written: BTreeSet<String>,
     /// A check that starts publishes nothing.
@@ -139,6 +157,14 @@ impl Writers {
         let calls = actions.filter(|action| action.calls_executor());
         let calls: Vec<_> = calls.filter_map(|it| Some((it.task(), it.resource?, it.node?))).collect();
         for &(_, index, node) in calls.iter().filter(|(task, ..)| *task == Task::Stop) {
+            let name = state.node_name(node);
+            // A check notices the stop of its unit only after some attempts.
+            for (check, _) in self.checks_of_unit(state, index, name) {
+                self.write(cib, name, &Write::late(&check, Some(&Level::Failed.score().to_string())));
+                self.write(cib, name, &Write::late(&format!("{check}{UNIT_SUFFIX}"), Some(UNIT_INACTIVE)));
+                self.write(cib, name, &Write::late(&stable_attribute(&check), None));
+            }
+
             let Some(writer) = self.running.remove(&key(state, index, node)) else { continue };
             for write in &writer.on_stop {
                 self.write(cib, state.node_name(node), write);
@@ -146,18 +172,46 @@ impl Writers {
         }
 
         for &(_, index, node) in calls.iter().filter(|(task, ..)| *task == Task::Start) {
-            let Some(writer) = Writer::of(state, index, Some(node)) else { continue };
-            let (id, node) = key(state, index, node);
-            if !(writer.is_check && self.assumes_nothing) {
-                for write in &writer.on_start {
-                    self.write(cib, &node, write);
-                    if writer.is_check {
-                        self.assumed.insert((node.clone(), write.attribute.clone()), id.clone());
-                    }
-                }
+            let (id, name) = key(state, index, node);
+            for (check, writer) in self.checks_of_unit(state, index, &name) {
+                self.write(cib, &name, &Write::now(&format!("{check}{UNIT_SUFFIX}"), None));
+                self.publish(cib, &name, &writer, &check, &id);
             }
-            self.running.insert((id, node), writer);
+
+            let Some(writer) = Writer::of(state, index, Some(node)) else { continue };
+            self.publish(cib, &name, &writer, &id, &id);
+            self.running.insert((id, name), writer);
         }
+    }
+
+    /// Makes the writes of the resource `id` after the start of `started`, which is that resource or its unit.
+    fn publish(&mut self, cib: &mut Arc<Document>, node: &str, writer: &Writer, id: &str, started: &str) {
+        if writer.is_check && self.assumes_nothing {
+            return;
+        }
+
+        for write in &writer.on_start {
+            let key = (node.to_string(), write.attribute.clone());
+            let is_restart = self.late.contains_key(&key);
+            self.write(cib, node, write);
+
+            if is_restart {
+                self.preserved.insert(key, started.into());
+            } else if writer.is_check {
+                self.assumed.insert(key, id.into());
+            }
+        }
+    }
+
+    /// The checks on a node that need this resource as their unit, with their ids.
+    fn checks_of_unit(&self, state: &ClusterState, index: ResourceIdx, node: &str) -> Vec<(String, Writer)> {
+        let agent = state.resource(index).agent();
+        let is_unit = matches!(agent.class.as_deref(), Some("systemd" | "service"));
+        let Some(unit) = agent.kind.as_deref().filter(|_| is_unit).map(unit_name) else { return Vec::new() };
+
+        let checks =
+            self.running.iter().filter(|((_, own), it)| own == node && it.unit.as_deref() == Some(unit));
+        checks.map(|((id, _), writer)| (id.clone(), writer.clone())).collect()
     }
 
     pub fn has_late_writes(&self) -> bool {

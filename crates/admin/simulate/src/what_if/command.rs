@@ -97,6 +97,8 @@ fn json_of(outlook: &Outlook) -> String {
 fn doubt_json(doubt: &Doubt) -> Value {
     let (kind, subject) = match &doubt.cause {
         Unknown::Check { check, .. } => ("check", check),
+        Unknown::Restart { resource } => ("restart", resource),
+        Unknown::TestedService { service } => ("tested_service", service),
         Unknown::Attribute { name } => ("attribute", name),
         Unknown::PromotionScores { resource } => ("promotion_scores", resource),
     };

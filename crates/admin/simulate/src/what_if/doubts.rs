@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::{Text, text};
 use cib_model::nvset::{self, NvPair};
+use cib_model::resource::Resource;
 use cib_model::rules;
-use cib_model::vip::{CONSTRAINT_PREFIX, OWNER};
+use cib_model::vip::{self, CONSTRAINT_PREFIX, OWNER, Part};
 use scheduler::constraints::{Constraints, Location};
 use scheduler::{ClusterState, ResourceIdx, Role, Schedule};
 
@@ -24,6 +25,10 @@ pub struct Doubt {
 pub enum Unknown {
     /// The result of a check that starts on these nodes. It is taken to pass.
     Check { check: String, nodes: Vec<String> },
+    /// Whether this resource restarts before its result lapses. It is taken to.
+    Restart { resource: String },
+    /// Whether a check of a virtual IP tests this service, which stops or starts. The check is taken to keep its result.
+    TestedService { service: String },
     /// A node attribute that no known agent maintains. It is taken to keep its values.
     Attribute { name: String },
     /// The promotion scores of a resource. They are taken to keep their values.
@@ -43,6 +48,16 @@ impl Doubt {
                      su comprobación se supera en {nodes:#}."
                 )
             }
+            Unknown::Restart { resource } => text!(
+                "If the restart of {resource} is slow, {resources} will be interrupted, because a node attribute lapses \
+                 meanwhile. This assumes that it is quick.",
+                "Si el reinicio de {resource} es lento, habrá una interrupción de {resources:#}, porque entretanto caduca un \
+                 atributo de nodo. Se supone que es rápido."
+            ),
+            Unknown::TestedService { service } => text!(
+                "{resources} may move if one of its checks tests {service}.",
+                "{resources:#} puede trasladarse si una de sus comprobaciones examina {service}."
+            ),
             Unknown::Attribute { name } => text!(
                 "The placement of {resources} depends on the node attribute {name}. This assumes that no agent changes it.",
                 "La ubicación de {resources:#} depende del atributo de nodo {name}. Se supone que ningún agente lo cambia."
@@ -63,7 +78,19 @@ pub(super) fn of(
     writers: &Writers,
     changes: &[Change],
 ) -> Vec<Doubt> {
-    let mut doubts = of_checks(last, writers);
+    let mut doubts = Vec::new();
+    for (check, (nodes, resources)) in readers(last, &writers.assumed) {
+        let cause = Unknown::Check { check: check.into(), nodes: Vec::from_iter(nodes) };
+        doubts.push(Doubt { cause, resources: Vec::from_iter(resources) });
+    }
+    for (resource, (_, resources)) in readers(last, &writers.preserved) {
+        doubts.push(Doubt {
+            cause: Unknown::Restart { resource: resource.into() },
+            resources: Vec::from_iter(resources),
+        });
+    }
+
+    doubts.extend(of_tested_services(&last.state, changes));
     doubts.extend(of_attributes([former, (&last.state, &last.constraints)], changes));
     doubts.extend(of_promotions(last, changes));
     doubts
@@ -88,25 +115,64 @@ fn shown_id(state: &ClusterState, index: ResourceIdx) -> String {
     resource.meta.get(OWNER).unwrap_or(resource.configured_id()).to_string()
 }
 
-/// A check matters where a resource that follows it ends up on its node.
-fn of_checks(Schedule { state, constraints, .. }: &Schedule, writers: &Writers) -> Vec<Doubt> {
-    let mut by_check: BTreeMap<&str, (BTreeSet<String>, BTreeSet<String>)> = BTreeMap::new();
+/// The nodes on which an attribute is read, and the resources whose rules read it.
+type Readers = (BTreeSet<String>, BTreeSet<String>);
+
+/// An attribute matters where a resource that follows it ends up on its node. `writes` has the resource that is responsible for
+/// each, by node and attribute.
+fn readers<'a>(
+    Schedule { state, constraints, .. }: &Schedule,
+    writes: &'a BTreeMap<(String, String), String>,
+) -> BTreeMap<&'a str, Readers> {
+    let mut by_writer: BTreeMap<&str, Readers> = BTreeMap::new();
     for location in constraints.locations.iter() {
         for attribute in attributes_of(state, location) {
             let parts = state.config.primitives(location.resource);
             for node in parts.flat_map(|part| state.resource_state(part).active_on.iter()) {
                 let key = (state.node_name(*node).to_string(), attribute.to_string());
-                let Some(check) = writers.assumed.get(&key) else { continue };
-                let (nodes, resources) = by_check.entry(check).or_default();
+                let Some(writer) = writes.get(&key) else { continue };
+                let (nodes, resources) = by_writer.entry(writer).or_default();
                 nodes.insert(key.0);
                 resources.insert(shown_id(state, location.resource));
             }
         }
     }
+    by_writer
+}
 
-    let doubts = by_check.into_iter().map(|(check, (nodes, resources))| Doubt {
-        cause: Unknown::Check { check: check.into(), nodes: Vec::from_iter(nodes) },
-        resources: Vec::from_iter(resources),
+/// A URL or a program does not tell which resource it tests. That matters if a service stops where the address stays, or starts
+/// where the check fails.
+fn of_tested_services(state: &ClusterState, changes: &[Change]) -> Vec<Doubt> {
+    let cib = &state.config.cib;
+    let is_service = |change: &&Change| {
+        let resource = Resource::find(cib, &change.resource);
+        resource.is_none_or(|it| Part::of(it).is_none() && Part::by_agent(it) != Some(Part::Address))
+    };
+    let tests_service = |check: &vip::Check<'_>| {
+        ["check", "command"].iter().any(|name| check.resource.parameter(name).is_some())
+    };
+
+    let mut addresses: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for vip in vip::all(cib).iter().filter(|vip| vip.checks.iter().any(tests_service)) {
+        let Some(leader) = state.find(vip.leader.id()) else { continue };
+        if changes.iter().any(|it| it.resource == vip.leader.id()) {
+            continue;
+        }
+
+        let holders = &state.resource_state(leader).active_on;
+        let holds = |node: &String| holders.iter().any(|it| state.node_name(*it) == node);
+        let fails = |node: &String| vip.results(node).iter().any(|it| it.level == Some(vip::Level::Failed));
+        for change in changes.iter().filter(is_service) {
+            let stops_on = if change.kind == Kind::Restart { &change.to } else { &change.from };
+            if stops_on.iter().any(holds) || change.to.iter().any(fails) {
+                addresses.entry(&change.resource).or_default().push(vip.id.into());
+            }
+        }
+    }
+
+    let doubts = addresses.into_iter().map(|(service, mut resources)| {
+        resources.dedup();
+        Doubt { cause: Unknown::TestedService { service: service.into() }, resources }
     });
     doubts.collect()
 }
@@ -187,6 +253,7 @@ fn of_promotions(Schedule { state, constraints, .. }: &Schedule, changes: &[Chan
                 dependents.insert(shown_id(state, then));
             }
         }
+        add_followers(state, constraints, changes, &mut dependents);
         dependents.remove(id.as_str());
         doubts.push(Doubt {
             cause: Unknown::PromotionScores { resource: id.to_string() },
@@ -194,4 +261,24 @@ fn of_promotions(Schedule { state, constraints, .. }: &Schedule, changes: &[Chan
         });
     }
     doubts
+}
+
+/// Adds what is ordered after these resources and changes too. It may stay stopped for a transition, and is then placed anew.
+fn add_followers(
+    state: &ClusterState,
+    constraints: &Constraints,
+    changes: &[Change],
+    ids: &mut BTreeSet<String>,
+) {
+    let changed: BTreeSet<&str> = changes.iter().map(|it| it.resource.as_str()).collect();
+    let is_changed = |index| {
+        state.config.primitives(index).any(|it| changed.contains(state.resource(it).configured_id().as_str()))
+    };
+    let pairs = constraints.prerequisites().into_iter().filter(|[_, (then, _)]| is_changed(*then));
+    let pairs = Vec::from_iter(pairs.map(|pair| pair.map(|(index, _)| shown_id(state, index))));
+
+    while let Some([_, then]) = pairs.iter().find(|[first, then]| ids.contains(first) && !ids.contains(then))
+    {
+        ids.insert(then.clone());
+    }
 }

@@ -98,7 +98,7 @@ fn a_deleted_ping_withdraws_the_attribute_of_its_start() {
 }
 
 #[test]
-fn a_restart_of_ping_is_over_before_its_attribute_goes() {
+fn a_restart_of_ping_is_taken_to_end_before_its_attribute_goes() {
     let mut trial = trial(with_ping());
     set_role(&mut trial, "gw-clone", "Stopped");
     trial.wait().unwrap();
@@ -107,6 +107,8 @@ fn a_restart_of_ping_is_over_before_its_attribute_goes() {
 
     assert_eq!(kinds(&outlook, "gw"), [Kind::Restart]);
     assert_eq!(kinds(&outlook, "addr"), []);
+    let text = outlook.lines().join("\n");
+    assert!(text.contains("If the restart of gw is slow, addr will be interrupted"), "{text}");
 }
 
 #[test]
@@ -184,4 +186,64 @@ fn a_deletion_names_the_constraints_that_go_with_it() {
     let mut alone = trial(with_ping());
     remove(&mut alone, &["home"]);
     assert!(finish(alone).deleted_constraints.is_empty());
+}
+
+/// The virtual IP `addr` prefers n1, and needs a check with these parameters. The unit `hello` runs on both nodes.
+fn with_checked_unit(parameters: &str) -> Document {
+    let owner = |id: &str| {
+        format!(
+            "<meta_attributes id='{id}-m'><nvpair id='{id}-o' name='relevo-vip' value='addr'/></meta_attributes>"
+        )
+    };
+    let resources = format!(
+        "<clone id='hello-clone'><primitive id='hello' class='systemd' type='hello.service'/></clone>\
+         <clone id='reach-clone'><primitive id='reach' class='ocf' provider='relevo' type='healthcheck'>\
+         <instance_attributes id='p'>{parameters}</instance_attributes>{}</primitive></clone>\
+         <primitive id='addr' class='ocf' provider='heartbeat' type='IPaddr2'>{}</primitive>",
+        owner("reach"),
+        owner("addr")
+    );
+    pair(&resources, &CONNECTED.replace("'connected'", "'relevo-connected'"), "other")
+}
+
+fn ban_unit_from_holder(trial: &mut Trial) {
+    edit(trial, |cib| {
+        let section = cib_model::find::constraints(cib);
+        let ban = [("id", "ban"), ("rsc", "hello-clone"), ("node", "n1"), ("score", "-INFINITY")];
+        cib.append_with(section, "rsc_location", &ban);
+    });
+}
+
+#[test]
+fn an_address_leaves_with_the_unit_that_its_check_tests_and_returns_with_it() {
+    let mut banning = trial(with_checked_unit("<nvpair id='u' name='unit' value='hello'/>"));
+    ban_unit_from_holder(&mut banning);
+    banning.settle(Default::default()).unwrap();
+    let mut clearing = trial(banning.cib().clone());
+    assert!(finish(banning).lines().contains(&"addr moves from n1 to n2.".to_string()));
+
+    remove(&mut clearing, &["ban"]);
+    assert!(finish(clearing).lines().contains(&"addr moves from n2 to n1.".to_string()));
+}
+
+#[test]
+fn a_check_may_test_a_service_that_stops_on_the_holder() {
+    let mut trial = trial(with_checked_unit("<nvpair id='u' name='check' value='http://localhost/'/>"));
+    ban_unit_from_holder(&mut trial);
+    let text = finish(trial).lines().join("\n");
+    assert!(text.contains("addr may move if one of its checks tests hello"), "{text}");
+}
+
+#[test]
+fn what_is_ordered_after_a_dependent_of_the_primary_is_in_doubt_too() {
+    let clone = format!(
+        "<clone id='db-clone'><meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/>\
+         <nvpair id='t' name='target-role' value='Stopped'/></meta_attributes>{}</clone>",
+        dummy("db")
+    );
+    let orders = "<rsc_order id='o1' first='db-clone' first-action='promote' then='site' then-action='start'/>\
+        <rsc_order id='o2' first='site' then='job'/>";
+    let mut trial = trial(pair(&(clone + &dummy("site") + &dummy("job")), orders, "master-db"));
+    set_role(&mut trial, "db-clone", "Started");
+    assert_eq!(finish(trial).found.doubts[0].resources, ["db", "job", "site"]);
 }
