@@ -79,17 +79,31 @@ pub fn lost_page(l: Language, outlook: &Outlook, cib: &xml::Document, here: &str
     }
 
     let mut effects = Vec::new();
-    for change in outlook.found.changes.iter().filter(|it| it.from.iter().any(|node| node == here)) {
+    let stops_here = |change: &&Change| {
+        let nodes = if change.kind == Kind::Restart { &change.to } else { &change.from };
+        nodes.iter().any(|node| node == here)
+    };
+    for change in outlook.found.changes.iter().filter(stops_here) {
         let resource =
             Resource::find(cib, &change.resource).filter(|it| Part::by_agent(*it) == Some(Part::Address));
         let Some(ip) = resource.and_then(|it| it.parameter("ip")?.parse::<IpAddr>().ok()) else { continue };
-        let text = say!(
-            l,
-            "If you reach this page through {ip}, your session ends when that address leaves {here}. The action goes on; log \
+        let text = if change.kind == Kind::Move {
+            say!(
+                l,
+                "If you reach this page through {ip}, your session ends when that address leaves {here}. The action goes on; log \
              in again to see its result.",
-            "Si accede a esta página a través de {ip}, su sesión termina cuando esa dirección deje {here}. La acción \
+                "Si accede a esta página a través de {ip}, su sesión termina cuando esa dirección deje {here}. La acción \
              continúa; vuelva a iniciar sesión para ver su resultado."
-        );
+            )
+        } else {
+            say!(
+                l,
+                "If you reach this page through {ip}, you lose it when that address stops or changes. The action goes on; log in \
+                 at the address of {here} to see its result.",
+                "Si accede a esta página a través de {ip}, la perderá cuando esa dirección se detenga o cambie. La acción \
+                 continúa; inicie sesión en la dirección de {here} para ver su resultado."
+            )
+        };
         effects.push(Effect { address: Some(ip), ..Effect::new(text, false) });
     }
     effects

@@ -123,7 +123,7 @@ impl Reversal {
 
 impl Revision {
     /// The author, time and changes of its command; `None` if that has left the configuration as it was.
-    fn summary(&self, l: Language, zone: Zone) -> Option<String> {
+    pub fn summary(&self, l: Language, zone: Zone) -> Option<String> {
         let user = &self.user;
         let time = self.at_s.map(|at_s| zoned_time(zone, at_s)).unwrap_or_default();
         let Some((_, changes)) = &self.previous else {

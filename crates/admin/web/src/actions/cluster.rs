@@ -29,8 +29,10 @@ actions! {
         |_| Operation::Cluster(C::Stop { all: true, only: None }),
     )
     .note(
-        "Stops all resources and the cluster services on all nodes.",
-        "Detiene todos los recursos y los servicios del clúster en todos los nodos.",
+        "Stops all resources and the cluster services on all nodes. If you reach this page through a virtual IP, you lose it; \
+         log in at a node's own address to start the cluster again.",
+        "Detiene todos los recursos y los servicios del clúster en todos los nodos. Si accede a esta página a través de una IP \
+         virtual, la perderá; inicie sesión en la dirección propia de un nodo para volver a iniciar el clúster.",
     );
 
     pub static ENABLE_ALL: Action = Action::new(

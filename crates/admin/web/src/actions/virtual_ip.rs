@@ -201,8 +201,8 @@ fn existing_address(form: &Values<'_>, l: Language) -> Option<String> {
         let id = vip.id;
         Some(say!(
             l,
-            "{ip} is already an address of {id}. To change it, choose \"Edit the virtual IP\" on the page of {id}.",
-            "{ip} ya es una dirección de {id}. Para cambiarla, elija «Editar la IP virtual» en la página de {id}."
+            "{ip} is already an address of {id}. To change it, choose \"Edit parameters\" on the page of {id}.",
+            "{ip} ya es una dirección de {id}. Para cambiarla, elija «Editar parámetros» en la página de {id}."
         ))
     })
 }
