@@ -385,7 +385,11 @@ fn an_undo_reverts_all_writes_of_a_command_and_none_of_another_between_them() {
     let history = sessions(&c)[0].request("manage/checkpoints", "").page;
     let mut checkpoints =
         history.split("do=undo&amp;checkpoint=").skip(1).map(|it| it.split('"').next().unwrap());
-    c.ok("nodo1", &format!("relevo undo {}", checkpoints.next().unwrap()));
+    let listed = c.ok("nodo1", "relevo undo");
+    let command = format!("relevo undo {}", checkpoints.next().unwrap());
+    assert!(listed.starts_with(&command) && listed.lines().next().unwrap().contains("first"), "{listed}");
+    let undone = c.ok("nodo1", &command);
+    assert!(undone.starts_with("Undoing the change by root") && undone.contains("second"), "{undone}");
     let left = configuration();
     assert_eq!(
         ["first", "other", "second", "Stopped"].map(|it| left.contains(it)),
@@ -395,4 +399,28 @@ fn an_undo_reverts_all_writes_of_a_command_and_none_of_another_between_them() {
     c.ok("nodo1", &format!("relevo undo {}", checkpoints.next().unwrap()));
     assert_eq!(configuration(), before);
     assert!(c.ok("nodo1", "cibadmin -Q").contains("update-client=\"relevo undo\""));
+}
+
+#[test]
+fn the_commands_that_move_or_remove_an_address_have_a_dry_run() {
+    let Some(c) = cluster("address-dry-runs", 2) else { return };
+    c.change("nodo1", "relevo vip add 172.31.0.120 --name front --prefer nodo1.example.com --yes");
+    let preview = |command: &str| {
+        let before = c.ok("nodo1", "cibadmin -Q -o configuration");
+        let text = c.ok("nodo1", &format!("{command} --dry-run"));
+        assert_eq!(c.ok("nodo1", "cibadmin -Q -o configuration"), before);
+        text
+    };
+
+    assert!(
+        preview("relevo vip move 172.31.0.120 nodo2.example.com").contains("moves from nodo1.example.com")
+    );
+    assert!(preview("relevo vip remove 172.31.0.120").contains("stops on nodo1.example.com"));
+    c.refused(
+        "relevo what-if -- pcs constraint location CLUSTER_IP prefers nodo9",
+        "does not appear to exist",
+    );
+
+    c.change("nodo1", "relevo drain nodo1.example.com");
+    assert!(preview("relevo drain nodo1.example.com --undo").contains("moves from nodo2.example.com"));
 }

@@ -14,6 +14,7 @@ mod metrics_token;
 mod no_cluster;
 mod notify;
 mod operation;
+mod preview;
 mod protect;
 mod replay;
 mod revoke;

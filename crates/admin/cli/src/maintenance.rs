@@ -154,10 +154,13 @@ fn drain(call: &Call) -> Exit {
         return as_root("relevo drain", call, |env| maintenance::drain(env, &request));
     }
 
-    if request.is_dry_run || !request.may_stop.is_empty() {
-        return Err("--undo can be combined only with --timeout".into());
+    if !request.may_stop.is_empty() {
+        return Err("--undo cannot be combined with --allow-stop".into());
     }
-    as_root("relevo drain", call, |env| maintenance::undo_drain(env, &request.node, request.timeout_s))
+    let undo = |env: &mut Env<'_>| maintenance::undo_drain(env, &request.node, request.timeout_s);
+    as_root("relevo drain", call, |env| {
+        if request.is_dry_run { crate::preview::print(env, undo) } else { undo(env) }
+    })
 }
 
 fn read(call: &Call) -> Result<Request, UsageError> {

@@ -18,7 +18,7 @@ use crate::call::UsageError;
 use crate::definition::{Command, Form, JSON, Opt, YES};
 use crate::vip_members::connect_declared;
 use crate::vip_nodes::{connect, member_name};
-use crate::{Call, Exit, no_cluster, out_json};
+use crate::{Call, Exit, no_cluster, out_json, preview};
 
 const NODES: Opt = Opt::single("nodes", "A,B", "The hosts of the cluster; a new one has no fencing");
 const NAME: Opt = Opt::single("name", "NAME", "The name of a new cluster (default: relevo)");
@@ -79,6 +79,7 @@ const QUORUM: Opt = Opt::flag("quorum", "Serve only where a majority of the node
 const NO_QUORUM: Opt = Opt::flag("no-quorum", "Serve while any node runs, unless a dependent needs quorum");
 const FORCE: Opt =
     Opt::flag("force", "Continue despite a failing check, an address in use, or a refused directive");
+const PREVIEW: Opt = Opt::flag("dry-run", "Only show what would happen to the resources");
 const DRY_RUN: Opt = Opt::flag("dry-run", "Only run the checks and print the commands");
 const VERBOSE: Opt = Opt::flag("verbose", "Show the equivalent pcs commands");
 
@@ -152,14 +153,14 @@ pub(crate) const COMMAND: Command = Command {
             usage: "move [ADDRESS|ID] [NODE]",
             about: Some("Move an address to another node, overriding --prefer until --undo"),
             examples: &["move 192.0.2.10 web2", "move 192.0.2.10 --undo"],
-            options: &[UNDO, YES],
+            options: &[UNDO, PREVIEW, YES],
             run: run_move,
         },
         Form {
             usage: "remove ADDRESS|ID",
             about: Some("Remove one address, or by its id a whole virtual IP"),
             examples: &["remove 192.0.2.10"],
-            options: &[YES],
+            options: &[PREVIEW, YES],
             run: |call| run(|context| remove(context, call)),
         },
         Form {
@@ -536,6 +537,10 @@ fn effects(context: &mut Context<'_>, plan: &vip::Plan) -> Vec<String> {
 }
 
 fn remove(context: &mut Context<'_>, call: &Call) -> Outcome {
+    if call.has(PREVIEW) {
+        return Ok(preview::print(&mut context.env(), |env| vip::remove(env, call.operand()))?);
+    }
+
     if cib_model::vip::all(&context.load()?).iter().any(|vip| Request::of(vip).is_fast) {
         // The other nodes are needed only to restore the token timeout, and the operation warns if it cannot.
         let _ = connect(context, &[], false);
@@ -567,9 +572,19 @@ fn run_move(call: &Call) -> Exit {
     let node = call.operands.get(1).map(String::as_str);
     match (call.has(UNDO), call.operands.len()) {
         (true, 2) => return Err("--undo takes no node".into()),
-        (true, _) => return run(|context| undo_move(context, call.operands.first())),
         (false, 0) => return Err("give the address or the id of a virtual IP".into()),
-        (false, _) => {}
+        _ => {}
+    }
+
+    if call.has(PREVIEW) {
+        let operation = |env: &mut admin::Env<'_>| match call.has(UNDO) {
+            true => vip::undo_move(env, call.operands.first().map(String::as_str)).map(drop),
+            false => vip::move_to(env, call.operand(), node).map(drop),
+        };
+        return run(|context| Ok(preview::print(&mut context.env(), operation)?));
+    }
+    if call.has(UNDO) {
+        return run(|context| undo_move(context, call.operands.first()));
     }
 
     run(|context| {

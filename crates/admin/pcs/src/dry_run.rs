@@ -9,8 +9,16 @@ use pacemaker_client::Place;
 use simulate::what_if::{self, Trial};
 
 pub(crate) const OPTION: &str = "--dry-run";
-/// The commands that wait for the cluster between their changes of the CIB, and need nothing else from it.
-const STEPWISE: [&str; 4] = ["resource move", "resource restart", "resource delete", "resource remove"];
+/// The commands that do more on a cluster than on a file, but need only its CIB. They wait between their changes, or check the
+/// names of nodes.
+const AS_IF_LIVE: [&str; 6] = [
+    "resource move",
+    "resource restart",
+    "resource delete",
+    "resource remove",
+    "constraint location",
+    "constraint location add",
+];
 
 /// The command line without the option, if it has it. The option counts even where another option would take it as its
 /// value, because a user who types it expects that nothing is changed.
@@ -99,7 +107,7 @@ pub fn simulate(trial: &mut Trial, words: &[String]) -> Result<(), what_if::Erro
     let command = words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
     // Any other command would consult this host or its peers, which need not belong to the simulated cluster.
     let place = match crate::router::command_in(words) {
-        Some(found) if STEPWISE.contains(&found.path) => Place::Live,
+        Some(found) if AS_IF_LIVE.contains(&found.path) => Place::Live,
         Some(found) if !found.options.contains(&"-f") => {
             return Err(what_if::Error::NeedsCluster { command });
         }

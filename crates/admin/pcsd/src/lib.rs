@@ -34,7 +34,7 @@ use getopt::{Argument, Opt, Parser, Syntax};
 
 pub use monitoring::token::main as metrics_token_main;
 pub use worker::process::main as worker_main;
-pub use worker::undo::undo;
+pub use worker::undo::{recent_commands, undo, undone_by};
 
 const EXIT_USAGE: i32 = 64;
 

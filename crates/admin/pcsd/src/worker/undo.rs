@@ -1,7 +1,7 @@
 //! Undoes commands and restores checkpoints, and asks the configuration history what that reverts.
 
-use admin::checkpoint::{self, CheckpointReport};
-use admin::{Env, Error, reports};
+use admin::{Env, Error, checkpoint, reports};
+use base::iso8601::Zone;
 use pacemaker_client::command::{self, Purpose};
 
 use crate::web_pages::history::History;
@@ -10,7 +10,7 @@ reports! {
     enum UndoReport {
         HistoryUnreadable { reason: String } = Other("Unable to list the changes that would be reverted: {reason}"),
         NoCommand { number: String } = Other(
-            "No command is known to follow checkpoint {number:.20}; 'pcs config checkpoint' lists those of this node"
+            "No command is known to begin after checkpoint {number:.20}; 'relevo undo' lists the commands of this node"
         ),
     }
 }
@@ -29,14 +29,33 @@ pub(super) fn ask_history<T>(env: &mut Env<'_>, question: impl FnOnce(History<'_
 pub fn undo(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
     let (before, after) = ask_history(env, |history| match history.difference_after(number) {
         Some(difference) => difference,
-        None if history.is_incomplete(number) => {
-            Err(Error::failed(CheckpointReport::Halfway { number: number.into() }))
-        }
         None => Err(Error::failed(UndoReport::NoCommand { number: number.into() })),
     })??;
 
     command::set_purpose(Purpose::Undo);
     procedures::undo::undo(env, &before, &after)
+}
+
+/// The author, the time and the changes of the command that follows a checkpoint.
+///
+/// # Errors
+/// If the history cannot be read.
+pub fn undone_by(env: &mut Env<'_>, number: &str) -> Result<Option<String>, Error> {
+    Ok(ask_history(env, |history| history.command_after(number))?.as_ref().and_then(summary))
+}
+
+/// The latest commands, newest first: the checkpoint that each follows, and what [`undone_by`] says of it.
+///
+/// # Errors
+/// If the history cannot be read.
+pub fn recent_commands(env: &mut Env<'_>) -> Result<Vec<(String, String)>, Error> {
+    let page = ask_history(env, |history| history.page(0).page)?;
+    let commands = page.iter().filter(|it| it.client != web::CONTROLLER);
+    Ok(commands.filter_map(|it| Some((it.previous.as_ref()?.0.clone(), summary(it)?))).collect())
+}
+
+fn summary(command: &web::Revision) -> Option<String> {
+    command.summary(web::Language::English, Zone::Local(sys::clock::utc_offset_s))
 }
 
 pub(super) fn restore(env: &mut Env<'_>, number: &str) -> Result<(), Error> {

@@ -260,8 +260,13 @@ fn await_migrations(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<Vie
 /// If a stray copy of a resource cannot be stopped safely, the node is not in service after the timeout, or a service that has
 /// waited for it does not start. If its return takes a service down, in which case it is drained again where that is safe.
 pub fn undo_drain(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<(), Error> {
-    let _lock = lock(env)?;
     let node = node_name(&View::load(env)?, node)?;
+    // A preview cannot probe the node.
+    if admin::dry_run::is_on() {
+        return set_standby(env, &node, false);
+    }
+
+    let _lock = lock(env)?;
     let view = await_migrations(env, &node, timeout_s)?;
 
     // The cluster probes an offline node when it joins.
@@ -279,6 +284,9 @@ pub fn undo_drain(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<(), E
         // A service that waits for a check may stay down.
         if !outlook.found.doubts.iter().any(|it| matches!(it.cause, what_if::Unknown::Check { .. })) {
             excused = &down_before & &after.unavailable();
+        }
+        for text in outlook.lines() {
+            env.info(DrainReport::Effect { text });
         }
         changes = outlook.found.changes;
     }
