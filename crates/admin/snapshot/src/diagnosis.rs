@@ -109,6 +109,8 @@ impl Diagnosis<'_, '_> {
         for finding in warnings.iter_mut() {
             finding.is_repeat |= match finding.code {
                 Code::Stopped | Code::Displaced if is_elsewhere(&finding.subject) => true,
+                // The scheduler of a partition without quorum does not know what runs in the others.
+                Code::Stopped if roots.contains(&Root::State(Code::NoQuorum, String::new())) => true,
                 Code::Stopped => self.states.get(&finding.subject).is_some_and(|it| roots.contains(it)),
                 Code::NoQuorum | Code::Fencing => health.is_isolated,
                 _ => false,

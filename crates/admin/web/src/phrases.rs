@@ -69,13 +69,20 @@ pub fn overall_state(l: Language, resource: &Resource) -> (Tone, &'static str) {
         (State::Running, _) if !resource.unclean_places.is_empty() => {
             (Tone::Warn, l.say("Partly unknown", "Desconocido en parte"))
         }
-        (State::Running, _) if resource.verdict == Some(Verdict::Unverified) => {
-            (Tone::Bad, l.say("Unverified", "Sin verificar"))
-        }
         (State::Running, _) if resource.health > Some(Level::Ok) => {
-            health(l, resource.health.unwrap_or_default())
+            impairment(l, resource, resource.health.unwrap_or_default())
         }
         (state, _) => resource_state(l, state),
+    }
+}
+
+/// What is wrong with a resource that runs and has this level. It is called down only if it is known not to serve.
+pub fn impairment(l: Language, resource: &Resource, level: Level) -> (Tone, &'static str) {
+    match resource.verdict.filter(|_| level == Level::Down) {
+        Some(Verdict::Unverified) => (Tone::Bad, l.say("Unverified", "Sin verificar")),
+        Some(Verdict::NotKnown) => resource_state(l, State::Unknown),
+        Some(Verdict::Serving) => (Tone::Bad, l.say("Impaired", "Con fallos")),
+        _ => health(l, level),
     }
 }
 

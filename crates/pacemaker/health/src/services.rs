@@ -526,8 +526,11 @@ impl<'a, 't> Assessment<'a, 't> {
 
         let failover = self.failover(service, problems);
         let doubtful_node = service.doubtful_node(service.serving_role()).filter(|_| nodes.is_empty());
-        let is_out_of_sight = problems.iter().any(|it| {
-            it.reason == Reason::ServedElsewhere || (it.reason == Reason::Unconfirmed && it.node.is_none())
+        let is_out_of_sight = problems.iter().any(|it| match it.reason {
+            Reason::ServedElsewhere => true,
+            Reason::MayRunTwice => nodes.is_empty(),
+            Reason::Unconfirmed => it.node.is_none(),
+            _ => false,
         });
         let place = Place {
             nodes,

@@ -93,7 +93,9 @@ fn alert(incident: &Incident, blocks: &[Block], now_ms: i64) -> String {
 
 /// How an incident has ended, and its first fault.
 fn outcome(incident: &Incident, now_ms: i64) -> String {
-    let mut text = line("Impact: ", &incident.brief(now_ms).impact.english);
+    let impact =
+        if incident.is_open() { incident.past_outage(now_ms) } else { incident.brief(now_ms).impact };
+    let mut text = line("Impact: ", &impact.english);
     text += &line("Cause: ", &incident.first_fault().english);
     text.extend(incident.change.iter().map(|change| line("Preceded by: ", &change.to_string())));
     text + &whereabouts(incident, now_ms)

@@ -97,7 +97,13 @@ fn unusable_all(places: &[Place]) -> Option<Reason> {
 /// Like [`obstacle`], for the current state. If the constraints leave only an unusable node, that node is the reason: the
 /// constraints are the user's intent. A start that waits for fencing counts too.
 pub fn obstacle_now(schedule: &Schedule, id: &str) -> Option<Reason> {
-    let resource = subject(schedule, id)?;
+    // What keeps one instance of a clone from running does not stop the others.
+    let state = &schedule.state;
+    let is_placed = |index: &ResourceIdx| {
+        let own = state.resource(*index);
+        own.is_primitive() && own.configured_id() == id && target_node(schedule, *index).is_some()
+    };
+    let resource = state.config.resources.indices().find(is_placed).or_else(|| subject(schedule, id))?;
     if let Some(answer) = idle(schedule, resource) {
         return of_answer(schedule, &answer);
     }

@@ -300,3 +300,18 @@ fn what_was_measured_after_a_loss_of_quorum_is_not_the_whole_downtime() {
     let impact = dc.incidents.table().rows[0].incident.brief(0).impact.english;
     assert!(impact.starts_with("the downtime without quorum is unknown"), "{impact}");
 }
+
+#[test]
+fn a_clone_that_is_about_to_start_does_not_wait_for_an_absent_node() {
+    let clone = format!("<clone id='c'>{}</clone>", primitives(&["db"]));
+    let status = of_text(&cluster(&clone, &[&[], &[], &["offline"]]), &Outside::default());
+    assert_eq!(status.resource("db").unwrap().reason, None);
+}
+
+#[test]
+fn a_side_of_a_split_does_not_know_whether_the_other_one_serves() {
+    let failing =
+        ["a", "a-http=0", "a-link=1000", "a-link-conflict=1", "a-link-warning=another host answers"];
+    let status = of_text(&address(&[LINK, HTTP], &[&failing, &["offline"]]), &Outside::default());
+    assert_eq!(status.health.primitives["a"].place.verdict(), health::Verdict::NotKnown);
+}

@@ -157,7 +157,7 @@ impl Cards<'_> {
         // The health of a clone describes the whole service, such as the lack of a promoted instance.
         let impairment = resource.health.filter(|level| !is_cloned && *level > Level::Degraded);
         let (tone, detail) = match (state, impairment) {
-            (State::Running, Some(level)) => owned(phrases::health(l, level)),
+            (State::Running, Some(level)) => owned(phrases::impairment(l, resource, level)),
             (State::Running, None) if failure.is_some() => {
                 (Tone::Warn, say!(l, "Running after a failure", "En ejecución tras un fallo"))
             }

@@ -79,7 +79,8 @@ impl Incident {
     }
 
     /// What to tell a target of critical alerts when only a warning remains.
-    pub(super) fn past_outage(&self, now_ms: i64) -> Text {
+    #[must_use]
+    pub fn past_outage(&self, now_ms: i64) -> Text {
         let ended = || text!("the outage has ended", "la interrupción ha terminado");
         self.downtime(now_ms).unwrap_or_else(ended)
     }
