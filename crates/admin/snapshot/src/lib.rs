@@ -411,7 +411,7 @@ impl Snapshot {
         found.extend(ring.and_then(hazards::unprotected_traffic));
         missing_agents::drop_consequences(&mut found);
         for finding in &mut found {
-            stopped::name_check(finding, self);
+            stopped::name_check(finding, self, cib);
         }
 
         let keys = Silenced::of(cib);

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use base::text;
+use cib_model::vip::{self, CheckResult, Level};
 use scheduler::Schedule;
 use simulate::why::{Reason, ReasonKind, Roots};
 use status::Remedy;
+use xml::Document;
 
 use crate::diagnosis::Root;
 use crate::{Code, Finding, Observation, Snapshot, State, hints, risks};
@@ -93,7 +95,7 @@ fn state(snapshot: &Snapshot, reason: &Reason, own: &[String]) -> Option<Root> {
 }
 
 /// Names the failed check in place of the constraint through which it bans a virtual IP.
-pub(crate) fn name_check(finding: &mut Finding, snapshot: &Snapshot) {
+pub(crate) fn name_check(finding: &mut Finding, snapshot: &Snapshot, cib: &Document) {
     let Some(check) = snapshot.health.problems_of(&finding.subject).find(|it| it.is_failed_check()) else {
         return;
     };
@@ -104,9 +106,19 @@ pub(crate) fn name_check(finding: &mut Finding, snapshot: &Snapshot) {
         finding.cause = Some(Observation::CutOff { node: node.into() });
         finding.evidence.push(Observation::Check(Box::new(check.clone())));
         finding.remedy = Some(hints::of_check(check, snapshot));
-    } else if let Some(ReasonKind::Check(_)) = finding.reason() {
+    } else if matches!(finding.reason(), Some(ReasonKind::Check(_)))
+        && !lacks_role(cib, &finding.subject, snapshot)
+    {
         finding.cause = Some(Observation::Check(Box::new(check.clone())));
         finding.remedy = Some(hints::of_check(check, snapshot));
         finding.is_repeat |= finding.code != Code::Stopped;
     }
+}
+
+/// Whether no node passes a role check of this address. The scheduler's reason says so, and another failed check is not the cause.
+fn lacks_role(cib: &Document, address: &str, snapshot: &Snapshot) -> bool {
+    let passes = |node: &str, check: &str| CheckResult::read(cib, node, check).level == Some(Level::Healthy);
+    let checks = vip::find(cib, address).map(|it| it.checks).unwrap_or_default();
+    let mut roles = checks.iter().filter(|it| it.tests_role());
+    roles.any(|role| !snapshot.nodes.iter().any(|node| passes(&node.name, role.resource.id())))
 }

@@ -156,7 +156,9 @@ impl Block {
         let faults = problems.iter().filter(|it| it.origin == Origin::Fault || it.is_missing_node());
         for problem in faults.take(MARKED_MAX) {
             let kind = &serde_json::json!(problem.reason)["kind"];
-            self.marks.insert(mark(&(kind, &problem.resource, &problem.node, &problem.checks)));
+            // A failing `--on-gain` is one fault, before and after it has failed the link check.
+            let checks = if problem.is_on_gain { &[][..] } else { &problem.checks };
+            self.marks.insert(mark(&(kind, &problem.resource, &problem.node, checks)));
             if problem.level > Level::Degraded {
                 self.outage_marks.insert(mark(&(Level::Down, &problem.resource)));
             }

@@ -20,8 +20,8 @@ pub(crate) struct Checks {
     pub served_elsewhere: BTreeMap<String, Problem>,
     /// The addresses for which another host answers too.
     pub contested: BTreeSet<String>,
-    /// The addresses whose check fails on all nodes, without banning them.
-    pub failing_everywhere: BTreeSet<String>,
+    /// The addresses whose check fails on all nodes in use, without banning them, and whether several nodes agree on that.
+    pub failing_everywhere: BTreeMap<String, bool>,
     /// The addresses that have checks.
     pub checked: BTreeSet<String>,
     /// For each address, a usable node that passes all checks.
@@ -42,8 +42,10 @@ impl Checks {
             }
             checks.checked.extend(vip.parts(Part::Address).map(|address| address.id().to_string()));
 
-            if fails_everywhere(state, &vip) {
-                checks.failing_everywhere.extend(vip.parts(Part::Address).map(|it| it.id().to_string()));
+            if let Some(is_shared) = fails_everywhere(state, &vip) {
+                checks
+                    .failing_everywhere
+                    .extend(vip.parts(Part::Address).map(|it| (it.id().to_string(), is_shared)));
             }
 
             for (node, own) in state.nodes().filter(|(_, own)| own.is_online_and_clean()) {
@@ -187,8 +189,8 @@ fn is_in_use(node: &NodeState) -> bool {
 }
 
 /// A check that fails on all nodes may be at fault itself, so it does not show that the clients are unserved. A further check
-/// that fails on the holder is believed. So is that of a pair's last node, and a required one stops the address.
-fn fails_everywhere(state: &ClusterState, vip: &vip::VirtualIp<'_>) -> bool {
+/// that fails on the holder is believed, and a required one stops the address. The value is false for the last of several nodes.
+fn fails_everywhere(state: &ClusterState, vip: &vip::VirtualIp<'_>) -> Option<bool> {
     let members = || state.nodes().filter(|(node, _)| node.is_cluster_node());
     let mut of_nodes = Vec::new();
     let mut of_holder = BTreeSet::new();
@@ -196,7 +198,7 @@ fn fails_everywhere(state: &ClusterState, vip: &vip::VirtualIp<'_>) -> bool {
         let results = vip.checks.iter().zip(vip.results(&node.name));
         let failed: Vec<_> = results.filter(|(_, it)| has_failed(it)).collect();
         if failed.is_empty() || failed.iter().any(|(check, _)| check.is_required) {
-            return false;
+            return None;
         }
 
         let ids = BTreeSet::from_iter(failed.iter().map(|(_, it)| it.check));
@@ -205,7 +207,9 @@ fn fails_everywhere(state: &ClusterState, vip: &vip::VirtualIp<'_>) -> bool {
         }
         of_nodes.push(ids);
     }
-    of_nodes.len() >= members().count().min(2) && of_nodes.iter().all(|ids| ids.is_superset(&of_holder))
+
+    let is_common = !of_nodes.is_empty() && of_nodes.iter().all(|ids| ids.is_superset(&of_holder));
+    is_common.then(|| of_nodes.len() >= members().count().min(2))
 }
 
 /// An error such as "Connection refused" does not tell several checks of the service apart, so it gets the id of its check.

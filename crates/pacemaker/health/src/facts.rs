@@ -109,6 +109,9 @@ pub struct Facts {
     failures: BTreeMap<String, Series>,
     /// By address and node.
     check_failures: BTreeMap<String, BTreeMap<String, CheckSeries>>,
+    /// The addresses whose check has failed on all nodes, and which have not served since.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    unverified: BTreeSet<String>,
     /// Why the last start of a promotable resource has failed, by resource and node.
     failed_starts: BTreeMap<String, BTreeMap<String, String>>,
     /// The last failed stop on each node since it joined. Fencing erases it from the CIB.
@@ -310,6 +313,10 @@ impl Facts {
 
         self.promotion_failures.retain(|id, _| health.is_unsettled(id));
 
+        let kept = health.primitives.iter().filter(|(_, it)| it.place.is_kept);
+        self.unverified.extend(kept.map(|(id, _)| id.clone()));
+        self.unverified.retain(|id| health.is_unsettled(id));
+
         // With `on-fail=ignore`, no recovery is due.
         for problem in health.problems.iter().chain(&health.accepted) {
             if problem.reason == Reason::FailureIgnored
@@ -328,6 +335,10 @@ impl Facts {
                 .any(|it| matches!(it.reason, Reason::Flapping { .. }) && it.resource.as_ref() == Some(id));
             is_flapping || (series.count < FLAPPING_FAILURES && !is_cleaned_up)
         });
+    }
+
+    pub(crate) fn has_failed_everywhere(&self, address: &str) -> bool {
+        self.unverified.contains(address)
     }
 
     pub(crate) fn lost_node_of(&self, service: &str) -> Option<&str> {

@@ -532,6 +532,11 @@ impl<'a, 't> Assessment<'a, 't> {
             Reason::Unconfirmed => it.node.is_none(),
             _ => false,
         });
+        // The last node's check is believed, unless it was failing on the others too.
+        let failing = self.checks.failing_everywhere.get(service.id);
+        let is_unverified =
+            failing.is_some_and(|is_shared| *is_shared || self.facts.has_failed_everywhere(service.id));
+
         let place = Place {
             nodes,
             may_run_on: doubtful_node.map(|node| state.node_name(node).to_string()),
@@ -540,7 +545,7 @@ impl<'a, 't> Assessment<'a, 't> {
             may_run_elsewhere: is_out_of_sight,
             has_spare: matches!(failover, Failover::To(_)),
             is_contested: self.checks.contested.contains(service.id),
-            is_kept: self.checks.failing_everywhere.contains(service.id)
+            is_kept: is_unverified
                 && problems.iter().any(|it| it.is_failed_check() && it.level == Level::Down),
             group,
         };
@@ -605,8 +610,9 @@ impl<'a, 't> Assessment<'a, 't> {
         }
 
         // An address would move to a node that fails its check, but would serve nobody there.
-        let failing =
-            problems.iter().filter(|it| matches!(it.reason, Reason::CheckFailed { since_ms: Some(_) }));
+        let failing = problems
+            .iter()
+            .filter(|it| it.is_on_gain || matches!(it.reason, Reason::CheckFailed { since_ms: Some(_) }));
         nodes.retain(|node| failing.clone().all(|it| it.node.as_ref() != Some(node)));
         let keeps_quorum = crate::nodes::quorum(self.state, self.facts).is_none();
         let is_blocked = crate::nodes::unfenceable(self.state, self.facts).is_some();

@@ -1,6 +1,7 @@
 //! Tests that a second fault, or planned work beside a fault, leaves every display true.
 
-use event_log::incident::Severity as Urgency;
+use event_log::history::{Interval, Outage};
+use event_log::incident::{Incident, Severity as Urgency, Trigger};
 use health::{Failover, Level};
 use serde_json::json;
 
@@ -314,4 +315,68 @@ fn a_side_of_a_split_does_not_know_whether_the_other_one_serves() {
         ["a", "a-http=0", "a-link=1000", "a-link-conflict=1", "a-link-warning=another host answers"];
     let status = of_text(&address(&[LINK, HTTP], &[&failing, &["offline"]]), &Outside::default());
     assert_eq!(status.health.primitives["a"].place.verdict(), health::Verdict::NotKnown);
+}
+
+#[test]
+fn a_lost_role_is_not_blamed_on_the_replica_that_died_earlier() {
+    let former = ["a-role=0", "a-role-reason=503 replica", "a-disk=1000"];
+    let dead = ["a-role=0", "a-role-reason=refused", "a-disk=0", "a-disk-reason=dead"];
+    let status = of_text(&address(&[ROLE, DISK], &[&former, &dead]), &Outside::default());
+    let summary = status.health.summary();
+    assert!(
+        summary.contains("no online node has the role") && summary.contains("n1: 503 replica"),
+        "{summary}"
+    );
+}
+
+#[test]
+fn a_service_that_was_only_moved_does_not_get_the_downtime_of_the_others() {
+    let outage = |resource: &str, to_ms| Outage {
+        resource: resource.into(),
+        from_node: "n1".into(),
+        to_node: Some("n2".into()),
+        time: Interval { from_ms: 0, to_ms },
+        is_promotion: false,
+        is_unobserved: false,
+        undetected_ms: 0,
+        is_address_kept: false,
+    };
+    let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
+    incident.outages = vec![outage("app", 40_000), outage("fs", 700)];
+    assert_eq!(incident.brief(50_000).impact.english, "app was down for up to 40 s, and fs for less");
+
+    incident.was_contested = true;
+    assert!(
+        incident
+            .brief(0)
+            .impact
+            .english
+            .starts_with("the downtime while an address was in use twice is unknown")
+    );
+}
+
+#[test]
+fn a_check_that_was_failing_everywhere_is_not_believed_on_the_last_node() {
+    let broken = ["a-disk=0", "a-disk-reason=Permission denied"];
+    let holder = [&["a"], &broken[..]].concat();
+    let verdict_after = |backup: &[&str]| {
+        let mut dc = Dc::new(2, 1);
+        dc.run(&address(&[DISK], &[backup, &holder]));
+        dc.note(lost("n2"));
+        dc.run(&address(&[DISK], &[&holder, &["offline"]])).health.primitives["a"].place.verdict()
+    };
+    assert_eq!(verdict_after(&broken), health::Verdict::Unverified);
+    assert_eq!(verdict_after(&["a-disk=1000"]), health::Verdict::Down);
+}
+
+#[test]
+fn a_takeover_from_a_host_without_contact_has_an_unknown_downtime() {
+    let waiting = ["a-link=0", "a-link-cause=served-elsewhere", "a-link-reason=another host serves it"];
+    let mut dc = Dc::new(2, 1);
+    for _ in 0..7 {
+        dc.run(&address(&[LINK], &[&waiting, &["offline"]]));
+    }
+    dc.run(&address(&[LINK], &[&["a", "a-link=1000"], &["offline"]]));
+    dc.run(&address(&[LINK], &[&["a", "a-link=1000"], &["a-link=1000"]]));
+    assert_eq!(dc.incident().brief(0).impact.english, "the downtime is unknown");
 }

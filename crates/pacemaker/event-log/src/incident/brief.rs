@@ -204,8 +204,8 @@ impl Incident {
     }
 
     fn cause_of_downtime(&self) -> Text {
-        let Some(problem) = self.lasting_cause_of_outage() else { return self.first_fault() };
-        explained(problem)
+        // Its explanation is that of the present, and may name a later fault.
+        self.lasting_cause_of_outage().map_or_else(|| self.first_fault(), Problem::describe)
     }
 
     fn short_cause_of_downtime(&self) -> Option<ShortCause> {

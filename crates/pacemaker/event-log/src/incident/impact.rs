@@ -10,6 +10,8 @@ use crate::history::{Outage, downtimes_ms, duration};
 
 /// Downtimes that differ by less than this are given as one.
 const ALIKE_MS: u64 = 500;
+/// A service is named apart if it was down for less than half as long as another, and for at least this much less.
+const MUCH_LESS_MS: u64 = 10_000;
 
 /// Names the services that do not serve, each with its verdict; `None` if there are none.
 pub fn describe_outage<'a>(
@@ -224,14 +226,18 @@ impl Incident {
     /// The outages that have been observed, and the time for which a check has failed on all nodes.
     fn downtime(&self, now_ms: i64) -> Option<Text> {
         let measured = self.measured_downtime(now_ms)?;
-        if !self.has_lacked_quorum() {
+        let unseen = if self.has_lacked_quorum() {
+            text!("without quorum", "sin quórum")
+        } else if self.was_contested {
+            text!("while an address was in use twice", "mientras una dirección estaba duplicada")
+        } else {
             return Some(measured);
-        }
+        };
 
-        // The other services may have been down for all that time.
+        // Clients may have failed for all that time.
         Some(text!(
-            "the downtime without quorum is unknown; {measured}",
-            "se desconoce la inactividad sin quórum; {measured:#}"
+            "the downtime {unseen} is unknown; {measured}",
+            "se desconoce la inactividad {unseen:#}; {measured:#}"
         ))
     }
 
@@ -263,9 +269,19 @@ impl Incident {
             bound => bound,
         };
 
-        let names = self.with_verb(&Vec::from_iter(totals_ms.keys()), "was", "were");
+        let (brief, long): (Vec<&str>, Vec<&str>) = totals_ms.keys().partition(|id| {
+            let own_ms = totals_ms[**id];
+            own_ms < longest_ms / 2 && longest_ms - own_ms >= MUCH_LESS_MS
+        });
+        let names = self.with_verb(&long, "was", "were");
         let time = bound.qualify(*longest_ms);
-        Some(text!("{names} down for {time}", "{names:#} sin servicio durante {time:#}"))
+        let longest = text!("{names} down for {time}", "{names:#} sin servicio durante {time:#}");
+        if brief.is_empty() {
+            return Some(longest);
+        }
+
+        let others = Text::list(&brief);
+        Some(text!("{longest}, and {others} for less", "{longest:#}, y {others:#} durante menos tiempo"))
     }
 
     /// The cause, if the sides of a split have reported the incident together.

@@ -19,10 +19,11 @@ impl Incident {
     }
 
     /// The blocks as far as they are this incident's. A warning does not speak of the outage with which it shares a block, because
-    /// that has a critical alert of its own.
+    /// that has a critical alert of its own. A problem on an absent node has no block.
     pub(super) fn own_blocks(&self) -> Cow<'_, [Block]> {
         let blocks = self.blocks();
-        if self.severity() < Severity::Critical && blocks.iter().any(|it| it.is_outage) {
+        let shares_outage = self.severity() < Severity::Critical && blocks.iter().any(|it| it.is_outage);
+        if shares_outage || blocks.is_empty() {
             return self.problems.iter().map(Block::of_own_words).collect();
         }
         blocks
@@ -34,7 +35,7 @@ impl Incident {
         let lacks_cause = |it: &Block| it.is_changing || (it.is_outage && it.causes.is_empty());
         let failure = self.unresolved_failure().or(self.failures.last());
         let is_present = |first: &Problem| self.problems.iter().any(|it| it.is_like(first));
-        if !self.blocks().iter().all(lacks_cause)
+        if !self.own_blocks().iter().all(lacks_cause)
             || (failure.is_none() && self.cause.as_ref().is_some_and(is_present))
         {
             return None;

@@ -603,6 +603,18 @@ impl Keeper {
         row.incident.is_silenced &= !health.accepted.is_empty();
         row.incident.is_silenced |= row.incident.problems.iter().any(is_accepted);
 
+        // The host that was serving has fallen silent, at a time that this node cannot tell.
+        let is_taken_over = |problem: &Problem| {
+            let address = problem.resource.as_ref().and_then(|id| health.primitives.get(id));
+            problem.reason == Reason::ServedElsewhere && address.is_some_and(|it| !it.place.may_run_elsewhere)
+        };
+        if row.incident.problems.iter().any(is_taken_over)
+            && health.problems.iter().any(Problem::is_missing_node)
+        {
+            let from_ms = row.incident.updated_ms;
+            row.incident.unobserved.push(Interval { from_ms, to_ms: now_ms });
+        }
+
         let mut hidden = std::mem::take(&mut row.incident.problems);
         hidden.retain(|it| is_hidden(it, health) && !supported.contains(&Claim::of(it)));
         supported.extend(hidden.iter().map(Claim::of));

@@ -431,7 +431,7 @@ fn a_dependent_that_a_later_transition_restarts_has_its_own_downtime() {
     dc.note(operation("b", "start", "n1", None));
     assert_eq!(dc.run(&with("a:start:0 b:start:0"), 10), [Info]);
 
-    dc.assert_report_has(&["a, b were down for up to 32 s", "b on n1: unavailable for 12 s"]);
+    dc.assert_report_has(&["a was down for up to 32 s, and b for less", "b on n1: unavailable for 12 s"]);
 }
 
 #[test]
