@@ -223,9 +223,12 @@ fn moves_and_undo_are_applied_only_as_previewed() {
     dialog.apply();
     c.until("the address has moved", |c| c.holders() == ["nodo2"] && finished_actions(c) == 1);
 
-    // An override applies to the refusal that was shown.
+    // An override applies to the refusal that was shown, and its effects are shown first.
     let refused = sessions[0].preview("do=property&name=no-such-property&value=1");
-    refused.apply_with("value=1&force=--force");
+    let overridden = refused.apply_with("value=1&force=--force");
+    assert!(overridden.page.contains("value=\"--force\" checked"), "{}", overridden.page);
+    assert!(!c.ok("nodo1", "cibadmin -Q").contains("no-such-property"));
+    overridden.apply_with("value=1&force=--force");
     c.until("the property is set", |c| c.ok("nodo1", "cibadmin -Q").contains("no-such-property"));
 }
 

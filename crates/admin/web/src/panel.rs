@@ -389,6 +389,8 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
         Stage::Refused { overrides, .. } => {
             overrides.iter().map(|one| one.option()).collect::<Vec<_>>().join(" ")
         }
+        // The user has overridden a refusal, and now sees the effects.
+        Stage::Ready { .. } => panel.form.text("force").into(),
         _ => String::new(),
     };
     let moves_back = matches!(panel.stage, Stage::MovesBack);
@@ -415,7 +417,7 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                     (outcome(panel, view, viewer))
                 }
                 @if can_force {
-                    label.check { input type="checkbox" name="force" value=(options); span { (l.say("Override the errors", "Forzar a pesar de los errores")) } }
+                    label.check { input type="checkbox" name="force" value=(options) checked[ready]; span { (l.say("Override the errors", "Forzar a pesar de los errores")) } }
                 }
                 div.acts {
                     @if !action.is_simulation() && (ready || can_force || action.logs_in()) {

@@ -86,6 +86,11 @@ export async function confirm(page) {
     if (isForced && (await force.count()) > 0) await force.check();
     const posted = page.waitForResponse((response) => response.request().method() === "POST");
     const [answer] = await Promise.all([posted, click(panel.locator("button[value=go]"))]);
+    // The first "Apply" after an override shows its effects.
+    if (isForced && previews === 0 && answer.status() === 200 && (await panel.getByRole("alert").count()) === 0) {
+      confirmed = await shown();
+      continue;
+    }
     // An action that has started redirects to its progress.
     if (answer.status() !== 200 || (await outdated.count()) === 0) return effects;
 

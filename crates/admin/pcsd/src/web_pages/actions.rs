@@ -87,7 +87,7 @@ fn preview_request(shown: &Observed, panel: &Panel, language: Language) -> Optio
             WorkerRequest::PlanProtection(request, language)
         }
         Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))) => {
-            WorkerRequest::PlanVirtualIp(request, language)
+            WorkerRequest::PlanVirtualIp(request, force(&panel.form), language)
         }
         _ => WorkerRequest::Preview(panel.preview(running(shown))?, force(&panel.form), language),
     })
@@ -319,6 +319,17 @@ impl ActionContext<'_> {
         Some(panel)
     }
 
+    /// A refusal shows no effects, so a user who has just overridden it gets them first, if they can be predicted.
+    async fn preview_of_override(&self, panel: &Panel) -> Option<Panel> {
+        let confirmed = Receipt::posted(&panel.form)?;
+        if !panel.form.has("force") || confirmed.force == panel.form.text("force") {
+            return None;
+        }
+
+        let panel = prepare(self.shared, self.user, self.shown, self.viewer.language, panel.clone()).await;
+        matches!(panel.stage, Stage::Ready { effects: Some(_), .. }).then_some(panel)
+    }
+
     /// The running job that an earlier click has started for this form.
     fn running_job(&self, panel: &Panel) -> Option<String> {
         self.shared.jobs.same(self.user, &command_of(self.shown, panel)?)
@@ -333,6 +344,9 @@ impl ActionContext<'_> {
         // The job of a first click has changed the cluster, so a second click must not be told that nothing was applied.
         if let Some(id) = self.running_job(&panel) {
             return Ok(View::Job(id));
+        }
+        if let Some(overridden) = self.preview_of_override(&panel).await {
+            return Err(Box::new(overridden));
         }
         if let Some(renewed) = self.renewed_if_outdated(&panel).await {
             // The first click may have started its job during the preview.

@@ -99,8 +99,8 @@ fn serve(directory: &Path, request: Request) -> Result<Value, Error> {
         Request::PlanProtection(request, language) => {
             Ok(json!(fencing::offer(&mut env, &request, language)?))
         }
-        Request::PlanVirtualIp(request, language) => {
-            Ok(json!(preview::virtual_ip(&mut Env { is_strict: true, ..env }, &request, language)?))
+        Request::PlanVirtualIp(request, force, language) => {
+            Ok(json!(preview::virtual_ip(&mut Env { force, is_strict: true, ..env }, &request, language)?))
         }
         Request::ClusterState => Ok(status::cluster(&place)),
         Request::NodeStatus { with_operations } => Ok(json!(status::node(&paths, &place, with_operations))),

@@ -24,7 +24,7 @@ pub enum Request {
     /// Returns the [`web::panel::FencingOffer`] of `relevo protect`.
     PlanProtection(procedures::protect::Request, Language),
     /// Returns the [`web::Plan`] of `relevo vip add`, and its effects if they can be predicted.
-    PlanVirtualIp(Box<vip::Request>, Language),
+    PlanVirtualIp(Box<vip::Request>, Force, Language),
     /// Returns the body of `/manage/state.json`.
     ClusterState,
     /// Returns a [`NodeStatus`].
