@@ -37,6 +37,9 @@ reports! {
     /// Why maintenance cannot go on at present.
     pub enum Obstacle {
         Unhealthy { summary: String } = Other("the cluster is {summary}"),
+        RecentFailures { summary: String } = Other(
+            "the cluster is {summary}. That ends five minutes after the last failure, or with 'relevo warnings silence'"
+        ),
         Outage { problems: Vec<String> } = Other("{}", problems.join("; ")),
         WouldStop { node: String, problems: Vec<String> } =
             Other("a service would have nowhere healthy to run without {node}: {}", problems.join("; ")),

@@ -163,6 +163,11 @@ impl View {
             let blocks = health.blocks_of(is_obstacle);
             let named: Vec<String> = blocks.iter().take(NAMED_MAX).map(|it| it.summary()).collect();
             let summary = format!("{}: {}", level.name(), named.join("; "));
+            let is_past =
+                |it: &Problem| matches!(it.reason, Reason::Flapping { .. }) && it.level == Level::Degraded;
+            if health.problems.iter().filter(|it| is_obstacle(it)).all(is_past) {
+                return Err(Obstacle::RecentFailures { summary }.into());
+            }
             return Err(Obstacle::Unhealthy { summary }.into());
         }
 

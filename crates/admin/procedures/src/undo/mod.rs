@@ -45,7 +45,7 @@ reports! {
 pub fn undo(env: &mut Env<'_>, before: &Document, after: &Document) -> Result<(), Error> {
     let mut before = before.clone();
     let kept = keep_adopted_units(&mut before, after);
-    let reverted = |present: &Document| reverted(&before, after, present);
+    let reverted = |present: &Document| reverted(&before, after, &without_stops(&before, after, present));
 
     // What the CIB manager would refuse in the end must not stop anything.
     let present = env.load()?;
@@ -74,6 +74,17 @@ pub fn reverted(before: &Document, after: &Document, present: &Document) -> Resu
         Conflict::Changed(id) => Error::failed(UndoReport::ChangedSince { id }),
         Conflict::Dangling(id) => Error::failed(UndoReport::Dangling { id }),
     })
+}
+
+/// `present` without the disabling of the resources that are to be deleted. An undo that was interrupted leaves them so, and
+/// must not conflict with its own repetition.
+fn without_stops(before: &Document, after: &Document, present: &Document) -> Document {
+    let is_doomed = |it: &Resource<'_>| {
+        Resource::find(before, it.id()).is_none() && Resource::find(after, it.id()).is_some()
+    };
+    let stopped = Resource::all(present).filter(is_doomed).filter(|it| it.is_disabled());
+    let ids = Vec::from_iter(stopped.map(|it| it.id().to_string()));
+    FormerRoles::of(after, &ids).restored_in(present)
 }
 
 /// Adds to `before` the units that a virtual IP has adopted since, so that they keep running. Returns their IDs.
@@ -146,4 +157,31 @@ fn write(env: &mut Env<'_>, reverted: Reverted<'_>, roles: &FormerRoles) -> Resu
         *cib = planned;
         Ok(())
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use admin::Paths;
+    use admin::store::MemoryStore;
+
+    use super::*;
+
+    fn cib(resources: &str) -> Document {
+        let text = format!(
+            "<cib validate-with='pacemaker-3.9' admin_epoch='0' epoch='1' num_updates='0'><configuration><crm_config/><nodes/>\
+             <resources>{resources}</resources><constraints/></configuration><status/></cib>"
+        );
+        Document::parse(&text).unwrap()
+    }
+
+    #[test]
+    fn an_undo_that_was_interrupted_after_its_stop_can_be_repeated() {
+        let created = cib("<primitive id='k' class='ocf' provider='pacemaker' type='Dummy'/>");
+        let mut stopped = created.clone();
+        disable(&mut stopped, &["k".into()]);
+
+        let mut store = MemoryStore(stopped);
+        undo(&mut Env::new(&Paths::default(), &mut store, &mut Vec::new()), &cib(""), &created).unwrap();
+        assert!(Resource::find(&store.0, "k").is_none());
+    }
 }
