@@ -421,6 +421,11 @@ fn the_commands_that_move_or_remove_an_address_have_a_dry_run() {
         "does not appear to exist",
     );
 
+    c.ok("nodo2", "touch /run/primary");
+    let with_role =
+        "relevo vip add 172.31.0.120 --prefer nodo1.example.com --require '/usr/bin/test -e /run/primary'";
+    assert!(preview(with_role).contains("moves from nodo1.example.com"));
+
     c.change("nodo1", "relevo drain nodo1.example.com");
     assert!(preview("relevo drain nodo1.example.com --undo").contains("moves from nodo2.example.com"));
 }

@@ -79,8 +79,7 @@ const QUORUM: Opt = Opt::flag("quorum", "Serve only where a majority of the node
 const NO_QUORUM: Opt = Opt::flag("no-quorum", "Serve while any node runs, unless a dependent needs quorum");
 const FORCE: Opt =
     Opt::flag("force", "Continue despite a failing check, an address in use, or a refused directive");
-const PREVIEW: Opt = Opt::flag("dry-run", "Only show what would happen to the resources");
-const DRY_RUN: Opt = Opt::flag("dry-run", "Only run the checks and print the commands");
+const DRY_RUN: Opt = Opt::flag("dry-run", "Only make the checks and show what would happen");
 const VERBOSE: Opt = Opt::flag("verbose", "Show the equivalent pcs commands");
 
 const PER_CHECK: [Opt; 5] = [INTERVAL, TIMEOUT, FALL, RISE, USER];
@@ -153,14 +152,14 @@ pub(crate) const COMMAND: Command = Command {
             usage: "move [ADDRESS|ID] [NODE]",
             about: Some("Move an address to another node, overriding --prefer until --undo"),
             examples: &["move 192.0.2.10 web2", "move 192.0.2.10 --undo"],
-            options: &[UNDO, PREVIEW, YES],
+            options: &[UNDO, DRY_RUN, YES],
             run: run_move,
         },
         Form {
             usage: "remove ADDRESS|ID",
             about: Some("Remove one address, or by its id a whole virtual IP"),
             examples: &["remove 192.0.2.10"],
-            options: &[PREVIEW, YES],
+            options: &[DRY_RUN, YES],
             run: |call| run(|context| remove(context, call)),
         },
         Form {
@@ -537,7 +536,7 @@ fn effects(context: &mut Context<'_>, plan: &vip::Plan) -> Vec<String> {
 }
 
 fn remove(context: &mut Context<'_>, call: &Call) -> Outcome {
-    if call.has(PREVIEW) {
+    if call.has(DRY_RUN) {
         return Ok(preview::print(&mut context.env(), |env| vip::remove(env, call.operand()))?);
     }
 
@@ -576,7 +575,7 @@ fn run_move(call: &Call) -> Exit {
         _ => {}
     }
 
-    if call.has(PREVIEW) {
+    if call.has(DRY_RUN) {
         let operation = |env: &mut admin::Env<'_>| match call.has(UNDO) {
             true => vip::undo_move(env, call.operands.first().map(String::as_str)).map(drop),
             false => vip::move_to(env, call.operand(), node).map(drop),

@@ -7,6 +7,7 @@ use admin::dry_run::{self, Forecast};
 use admin::procedure::{self, ProcedureReport, attempt, without};
 use admin::resource::{self, Delete, State};
 use admin::{Env, Error, Force, ForceFlag, Report, Severity, host, property, reports};
+use cib_model::nvset::{self, SetKind};
 use cib_model::resource::Resource;
 use cib_model::vip::{self, CheckResult, Level, Part};
 use cib_model::{Pairs, find, id, nodes, status};
@@ -99,7 +100,32 @@ pub fn predict(env: &mut Env<'_>, plan: &Plan) -> Option<Forecast> {
     // The warnings are given when the steps run.
     let mut reports = Vec::new();
     let env = &mut Env { force: Force::default(), ..env.reporting_to(&mut reports) };
-    Some(dry_run::predict(env, |env| run_all(env, &steps, Detail::Brief, &mut Vec::new())))
+    let with_checks =
+        steps.iter().position(|step| matches!(step, Step::AwaitChecks(_))).map_or(0, |last| last + 1);
+    let (preparation, rest) = steps.split_at(with_checks);
+    Some(dry_run::predict(env, |env| {
+        run_all(env, preparation, Detail::Brief, &mut Vec::new())?;
+        simulate_failures(env, &plan.failing_checks)?;
+        run_all(env, rest, Detail::Brief, &mut Vec::new())
+    }))
+}
+
+/// A simulation takes each check that starts to pass, but the nodes have tried these. Use it only in a dry run.
+fn simulate_failures(env: &mut Env<'_>, failing: &[(String, String)]) -> Result<(), Error> {
+    if failing.is_empty() {
+        return Ok(());
+    }
+
+    let before = env.load()?;
+    let mut after = before.clone();
+    let failed = Level::Failed.score().to_string();
+    for (check, node) in failing {
+        let state = status::node_named(&before, node);
+        if let Some(attributes) = state.and_then(|it| it.element().child("transient_attributes")) {
+            nvset::update(&mut after, attributes.id(), SetKind::Instance, &[(check, &failed)]);
+        }
+    }
+    Ok(env.store.save(&before, &after)?)
 }
 
 fn change_nodes(env: &mut Env<'_>, steps: &[Step], detail: Detail) -> Result<(), Error> {

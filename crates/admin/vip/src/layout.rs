@@ -88,7 +88,9 @@ pub(super) struct Changes {
     pub preparation: Vec<Edit>,
     /// New checks, each with whether it is expected to pass on all nodes.
     pub new_checks: Vec<(String, bool)>,
-    /// Those of them that are marked with [`vip::ROLE_CHECK`].
+    /// The ids of the new ones among the request's checks, by their indexes there.
+    pub requested_checks: Vec<(usize, String)>,
+    /// Those of the new checks that are marked with [`vip::ROLE_CHECK`].
     pub role_checks: Vec<String>,
     pub main: Vec<Edit>,
     /// New commands for the roles. They begin when the addresses are in place, and keepalived's own scripts have ended.
@@ -108,6 +110,8 @@ struct WantedCheck {
     parameters: Pairs,
     is_required: bool,
     tests_role: bool,
+    /// Its index among the request's checks.
+    index: Option<usize>,
     is_postponed: bool,
 }
 
@@ -214,6 +218,7 @@ impl Layout<'_> {
             parameters,
             is_required: true,
             tests_role: false,
+            index: None,
             is_postponed: false,
         }
     }
@@ -234,6 +239,7 @@ impl Layout<'_> {
             parameters,
             is_required: wanted.is_required,
             tests_role: self.role_checks.contains(&index),
+            index: Some(index),
             is_postponed: self.postponed_checks.contains(&index),
         }
     }
@@ -253,6 +259,7 @@ impl Layout<'_> {
             parameters,
             is_required: false,
             tests_role: false,
+            index: None,
             is_postponed: false,
         })
     }
@@ -548,6 +555,7 @@ impl Builder<'_> {
                 .unwrap_or_else(|| self.new_id(check.suffix));
             if !id::exists(self.cib, &id) {
                 self.changes.new_checks.push((id.clone(), !check.is_required));
+                self.changes.requested_checks.extend(check.index.map(|index| (index, id.clone())));
             }
 
             let passes = format!(" and {id} eq {}", Level::Healthy.score());

@@ -44,6 +44,8 @@ pub struct Plan {
     pub unconfirmed: Vec<String>,
     /// The named members that stay outside the cluster, because they do not answer.
     pub absent: Vec<String>,
+    /// Each new check with each node on which it has failed when it was tried.
+    pub failing_checks: Vec<(String, String)>,
 }
 
 impl Plan {
@@ -166,6 +168,8 @@ pub(super) struct Planner {
     /// The removal of running nodes, which follows all other steps.
     retirement: Option<Step>,
     unconfirmed: Vec<String>,
+    /// See [`Plan::failing_checks`].
+    failing_checks: Vec<(String, String)>,
 }
 
 impl Planner {
@@ -179,6 +183,7 @@ impl Planner {
             last: Vec::new(),
             retirement: None,
             unconfirmed: Vec::new(),
+            failing_checks: Vec::new(),
         }
     }
 
@@ -324,6 +329,11 @@ impl Planner {
             *must_pass &= starts_service && !env.force.has(ForceFlag::Force);
         }
 
+        for (index, id) in std::mem::take(&mut self.changes.requested_checks) {
+            let failing = surveys.iter().filter(|(_, survey)| !starts_service && survey.fails(index));
+            self.failing_checks.extend(failing.map(|(node, _)| (id.clone(), node.clone())));
+        }
+
         // A service that runs on some nodes starts on the others only when it is adopted, so its checks fail there until then.
         if starts_service && is_unit_running {
             self.last.push(Step::AwaitChecks(self.changes.new_checks.clone()));
@@ -370,7 +380,14 @@ impl Planner {
         }
         let notes = steps.iter().filter_map(Step::summary).chain(self.notes).collect();
         let absent = self.site.roster.iter().flat_map(members::Roster::absent).collect();
-        Plan { ids: self.ids, steps, notes, unconfirmed: self.unconfirmed, absent }
+        Plan {
+            ids: self.ids,
+            steps,
+            notes,
+            unconfirmed: self.unconfirmed,
+            absent,
+            failing_checks: self.failing_checks,
+        }
     }
 }
 

@@ -106,6 +106,12 @@ pub(super) fn failure_on_all(surveys: &Surveys, check: usize) -> Option<&Problem
     found.first().copied().filter(|_| found.len() == surveys.len())
 }
 
+impl Survey {
+    pub fn fails(&self, check: usize) -> bool {
+        self.problems.iter().any(|problem| matches!(problem, Problem::Check { index, .. } if *index == check))
+    }
+}
+
 /// Where a host would put an address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Place {

@@ -43,9 +43,9 @@ impl Doubt {
                 let nodes = Text::list(nodes);
                 text!(
                     "The placement of {resources} depends on a result which {check} has yet to write. This assumes that \
-                     its check passes on {nodes}.",
+                     its check passes on {nodes}; until then, another node may be used.",
                     "La ubicación de {resources:#} depende de un resultado que {check} aún no ha escrito. Se supone que \
-                     su comprobación se supera en {nodes:#}."
+                     su comprobación se supera en {nodes:#}; hasta entonces puede usarse otro nodo."
                 )
             }
             Unknown::Restart { resource } => text!(
@@ -90,7 +90,7 @@ pub(super) fn of(
         });
     }
 
-    doubts.extend(of_tested_services(&last.state, changes));
+    doubts.extend(of_tested_services(former.0, &last.state, changes));
     doubts.extend(of_attributes([former, (&last.state, &last.constraints)], changes));
     doubts.extend(of_promotions(last, changes));
     doubts
@@ -142,10 +142,11 @@ fn readers<'a>(
 
 /// A URL or a program does not tell which resource it tests. That matters if a service stops where the address stays, or starts
 /// where the check fails.
-fn of_tested_services(state: &ClusterState, changes: &[Change]) -> Vec<Doubt> {
+fn of_tested_services(former: &ClusterState, state: &ClusterState, changes: &[Change]) -> Vec<Doubt> {
     let cib = &state.config.cib;
     let is_service = |change: &&Change| {
-        let resource = Resource::find(cib, &change.resource);
+        let resource =
+            [cib, &former.config.cib].into_iter().find_map(|cib| Resource::find(cib, &change.resource));
         resource.is_none_or(|it| Part::of(it).is_none() && Part::by_agent(it) != Some(Part::Address))
     };
     let tests_service = |check: &vip::Check<'_>| {

@@ -16,6 +16,7 @@ use super::{
     node_named, places, play, predict_after, primitive_states, redefined, resource_named, text,
 };
 use crate::ties::{self, Untied};
+use crate::why::ReasonKind;
 use crate::writers::{self, Writers};
 
 #[derive(Debug)]
@@ -75,7 +76,8 @@ impl Outlook {
         let is_helper = |it: &Change| self.helpers.contains(&it.resource);
         let affects_service = !changes.iter().all(is_helper);
         let follows = |it: &Change| {
-            affects_service || (matches!(it.kind, Kind::Start | Kind::Stop) && it.obstacle.is_none())
+            let is_intended = it.obstacle.as_ref().is_none_or(|reason| reason.kind == ReasonKind::Removed);
+            affects_service || (matches!(it.kind, Kind::Start | Kind::Stop) && is_intended)
         };
         changes.iter().filter(|it| !(is_helper(it) && follows(it))).collect()
     }
