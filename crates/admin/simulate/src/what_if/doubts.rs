@@ -275,7 +275,7 @@ fn add_followers(
     let is_changed = |index| {
         state.config.primitives(index).any(|it| changed.contains(state.resource(it).configured_id().as_str()))
     };
-    let pairs = constraints.prerequisites().into_iter().filter(|[_, (then, _)]| is_changed(*then));
+    let pairs = constraints.prerequisites().filter(|[_, (then, _)]| is_changed(*then));
     let pairs = Vec::from_iter(pairs.map(|pair| pair.map(|(index, _)| shown_id(state, index))));
 
     while let Some([_, then]) = pairs.iter().find(|[first, then]| ids.contains(first) && !ids.contains(then))
