@@ -35,6 +35,11 @@ tests:
       - { series: 'relevo_incidents_open{job="cluster",cluster="split",instance="2",severity="critical"}', values: 1x10 }
       - { series: 'relevo_cluster_health{job="cluster",cluster="split",instance="2",level="degraded"}', values: 0x10 }
       - { series: 'relevo_cluster_health{job="cluster",cluster="split",instance="2",level="down"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="bystander",instance="1",severity="critical"}', values: 1x10 }
+      - { series: 'relevo_cluster_health{job="cluster",cluster="bystander",instance="1",level="down"}', values: 1x10 }
+      - { series: 'relevo_incidents_open{job="cluster",cluster="bystander",instance="2",severity="warning"}', values: 1x10 }
+      - { series: 'relevo_cluster_health{job="cluster",cluster="bystander",instance="2",level="degraded"}', values: 1x10 }
+      - { series: 'relevo_node_isolated{job="cluster",cluster="bystander",instance="2"}', values: 1x10 }
       - { series: 'up{job="cluster",cluster="dark",instance="1"}', values: 0x10 }
       - { series: 'up{job="cluster",cluster="dark",instance="2"}', values: 0x10 }
     promql_expr_test:
@@ -44,4 +49,5 @@ tests:
           - { labels: '{alertname="ClusterNotHealthy",cluster="one-node"}', value: 1 }
           - { labels: '{alertname="ClusterNotHealthy",cluster="split"}', value: 1 }
           - { labels: '{alertname="ClusterServiceDown",cluster="outage"}', value: 1 }
+          - { labels: '{alertname="ClusterServiceDown",cluster="bystander"}', value: 1 }
           - { labels: '{alertname="ClusterNotRunning",cluster="dark"}', value: 1 }

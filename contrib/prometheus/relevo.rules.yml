@@ -8,7 +8,7 @@ groups:
       - alert: ClusterServiceDown
         expr: >-
           max without (instance, severity) (relevo_incidents_open{severity="critical"}) > 0
-          unless max without (instance, level) (relevo_cluster_health{level=~"ok|degraded"}) == 1
+          unless max without (instance, level) (relevo_cluster_health{level=~"ok|degraded"} unless ignoring (level) relevo_node_isolated == 1) == 1
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -18,7 +18,7 @@ groups:
           max without (instance, severity) (relevo_incidents_open) > 0
           unless (
             max without (instance, severity) (relevo_incidents_open{severity="critical"}) > 0
-            unless max without (instance, level) (relevo_cluster_health{level=~"ok|degraded"}) == 1
+            unless max without (instance, level) (relevo_cluster_health{level=~"ok|degraded"} unless ignoring (level) relevo_node_isolated == 1) == 1
           )
         for: 2m
         labels: { severity: warning }

@@ -102,6 +102,11 @@ pub(crate) fn of_check(check: &Problem, snapshot: &Snapshot) -> Remedy {
             "check the network of {node}; relevo vip shows its faults",
             "revise la red de {node}; relevo vip muestra sus fallos"
         )
+    } else if snapshot.health.primitives.get(id).is_some_and(|it| it.place.is_kept) {
+        text!(
+            "repair the check, or else the service on {node}",
+            "repare la comprobación, o si no el servicio en {node}"
+        )
     } else {
         text!("repair the service on {node}", "repare el servicio en {node}")
     };

@@ -32,6 +32,7 @@ const HELP: &[(&str, &str)] = &[
     ("ha_cluster_scrape_success", "Whether the scrape succeeded"),
     ("relevo_cluster_health", "1 for the present health of the cluster, 0 for the other levels"),
     ("relevo_incidents_open", "Number of open incidents by severity"),
+    ("relevo_node_isolated", "Whether hosts with which this node has no contact have all the addresses"),
     ("relevo_notification_failing", "Whether the last attempt to notify a target failed"),
     ("relevo_service_health", "1 for the present health of a resource, 0 for the other levels"),
 ];
@@ -157,6 +158,7 @@ impl Metrics {
     fn health(&mut self, snapshot: &Snapshot) {
         let cluster = ("cluster_name", snapshot.cluster_name.as_str());
 
+        self.add("relevo_node_isolated", &[cluster], f64::from(snapshot.health.is_isolated));
         for level in Level::ALL {
             let label = ("level", level.name());
             self.add("relevo_cluster_health", &[cluster, label], f64::from(snapshot.health.level == level));

@@ -18,6 +18,13 @@ pub(super) struct Dc {
 impl Dc {
     /// Each node has one vote.
     pub fn new(nodes: u32, quorum: u32) -> Dc {
+        // Until the cluster has formed, only failures open incidents.
+        let mut dc = Dc::booting(nodes, quorum);
+        dc.run(&cluster("", &Vec::from_iter((0..nodes).map(|_| &[][..]))));
+        dc
+    }
+
+    pub fn booting(nodes: u32, quorum: u32) -> Dc {
         let now = Now { monotonic_ms: 0, wall_ms: 1_000_000 };
         let mut incidents = Incidents::new(now, "n1".into(), String::new(), Stored::default());
         let partition = Partition { members: ["n1".into()].into(), dc: Some("n1".into()) };
@@ -25,11 +32,7 @@ impl Dc {
 
         let votes = (1..=nodes).map(|it| (format!("n{it}"), 1)).collect();
         incidents.facts_mut().votes = Some(health::Votes { quorum, nodes: votes, device: None });
-
-        // Until the cluster has formed, only failures open incidents.
-        let mut dc = Dc { incidents, now };
-        dc.run(&cluster("", &Vec::from_iter((0..nodes).map(|_| &[][..]))));
-        dc
+        Dc { incidents, now }
     }
 
     pub fn note(&mut self, event: Value) {

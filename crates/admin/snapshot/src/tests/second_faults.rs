@@ -346,13 +346,7 @@ fn a_service_that_was_only_moved_does_not_get_the_downtime_of_the_others() {
     assert_eq!(incident.brief(50_000).impact.english, "app was down for up to 40 s, and fs for less");
 
     incident.was_contested = true;
-    assert!(
-        incident
-            .brief(0)
-            .impact
-            .english
-            .starts_with("the downtime while an address was in use twice is unknown")
-    );
+    assert!(incident.brief(0).impact.english.starts_with("the downtime is unknown"));
 }
 
 #[test]
@@ -379,4 +373,41 @@ fn a_takeover_from_a_host_without_contact_has_an_unknown_downtime() {
     dc.run(&address(&[LINK], &[&["a", "a-link=1000"], &["offline"]]));
     dc.run(&address(&[LINK], &[&["a", "a-link=1000"], &["a-link=1000"]]));
     assert_eq!(dc.incident().brief(0).impact.english, "the downtime is unknown");
+}
+
+#[test]
+fn an_outage_soon_after_the_start_is_critical_if_the_service_has_worked() {
+    let on = |holder: &[&str]| address(&[HTTP], &[holder, &["a-http=0"]]);
+    let mut dc = Dc::booting(2, 1);
+    dc.run(&on(&["a", "a-http=0"]));
+    assert!(dc.incidents.table().rows.is_empty(), "the web servers may still be starting");
+
+    dc.run(&on(&["a", "a-http=1000"]));
+    dc.run(&on(&["a", "a-http=0"]));
+    assert_eq!(dc.incident().severity(), Urgency::Critical);
+}
+
+#[test]
+fn an_outage_that_is_repaired_beside_a_silenced_fault_was_not_silenced() {
+    let on = |holder| {
+        with_property(&address(&[HTTP], &[&["a", holder], &["a-http=0"]]), keys::PROPERTY, "degraded:a")
+    };
+    let mut dc = Dc::new(2, 1);
+    for holder in ["a-http=1000", "a-http=0", "a-http=1000"] {
+        dc.run(&on(holder));
+    }
+    assert!(!dc.incident().is_open() && !dc.incident().is_silenced, "{:?}", dc.incident());
+}
+
+#[test]
+fn a_check_that_fails_on_all_nodes_may_itself_need_the_repair() {
+    let status = of_text(
+        &address(&[DISK], &[&["a", "a-disk=0", "a-disk-since=1"], &["a-disk=0", "a-disk-since=1"]]),
+        &Outside::default(),
+    );
+    let steps = Vec::from_iter(status.digest()[0].steps.iter().map(Remedy::command));
+    assert_eq!(
+        steps,
+        ["repair the check, or else the service on n1", "repair the check, or else the service on n2"]
+    );
 }

@@ -225,19 +225,16 @@ impl Incident {
 
     /// The outages that have been observed, and the time for which a check has failed on all nodes.
     fn downtime(&self, now_ms: i64) -> Option<Text> {
-        let measured = self.measured_downtime(now_ms)?;
-        let unseen = if self.has_lacked_quorum() {
-            text!("without quorum", "sin quórum")
-        } else if self.was_contested {
-            text!("while an address was in use twice", "mientras una dirección estaba duplicada")
-        } else {
+        // Nobody knows which of the two holders the clients have reached.
+        let measured = self.measured_downtime(now_ms).filter(|_| !self.was_contested)?;
+        if !self.has_lacked_quorum() {
             return Some(measured);
-        };
+        }
 
-        // Clients may have failed for all that time.
+        // The other services may have been down for all that time.
         Some(text!(
-            "the downtime {unseen} is unknown; {measured}",
-            "se desconoce la inactividad {unseen:#}; {measured:#}"
+            "the downtime without quorum is unknown; {measured}",
+            "se desconoce la inactividad sin quórum; {measured:#}"
         ))
     }
 

@@ -40,7 +40,7 @@ pub(super) struct Step<'a> {
     pub loss_id: Option<String>,
     /// This node, if it has just formed the cluster after a power loss or reset.
     pub interrupted_node: Option<&'a str>,
-    /// Hosts take different times to boot, so only failures open incidents for now.
+    /// Hosts take different times to boot, so only failures, and outages of services that have worked, open incidents for now.
     pub is_booting: bool,
     pub now_ms: i64,
 }
@@ -353,7 +353,9 @@ impl Keeper {
         // The state of a service becomes unknown because of its node or its partition.
         let is_consequence = |it: &Judged<'_>| it.problem.reason == Reason::Unconfirmed;
         for finding in findings.iter().filter(|it| it.is_due) {
-            if !self.join(rows, &finding.claim, is_consequence(finding)) && !step.is_booting {
+            let has_failed = finding.claim.severity == Severity::Critical
+                && finding.problem.resource.as_ref().is_some_and(|id| self.outages.has_served(id));
+            if !self.join(rows, &finding.claim, is_consequence(finding)) && (has_failed || !step.is_booting) {
                 self.open(rows, finding.claim.clone(), Some(finding.problem), finding.since_ms, step);
             }
         }
@@ -601,7 +603,9 @@ impl Keeper {
 
         let is_accepted = |problem: &Problem| health.accepted.iter().any(|it| it.is_like(problem));
         row.incident.is_silenced &= !health.accepted.is_empty();
-        row.incident.is_silenced |= row.incident.problems.iter().any(is_accepted);
+        // An older silence applies again when an outage has been repaired.
+        let was_down = row.incident.problems.iter().any(|it| it.level > Level::Degraded);
+        row.incident.is_silenced |= !was_down && row.incident.problems.iter().any(is_accepted);
 
         // The host that was serving has fallen silent, at a time that this node cannot tell.
         let is_taken_over = |problem: &Problem| {

@@ -45,6 +45,9 @@ struct Service {
     /// More than a check has shown the ongoing outage.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_confirmed: bool,
+    /// It has been seen to work without a problem.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_served: bool,
     /// Its last period of maintenance.
     #[serde(skip_serializing_if = "Option::is_none")]
     maintenance: Option<Interval>,
@@ -109,6 +112,10 @@ impl Outages {
         self.all().filter(|it| it.is_ongoing() || (it.to_node.is_some() && !it.is_unobserved))
     }
 
+    pub fn has_served(&self, id: &str) -> bool {
+        self.services.get(id).is_some_and(|it| it.has_served)
+    }
+
     pub fn failed_unmonitored(&self) -> &[(String, Interval)] {
         &self.failed_unmonitored
     }
@@ -160,6 +167,7 @@ impl Outages {
         let nodes = health.primitives.get(id).map(|it| it.place.nodes.clone()).unwrap_or_default();
         let Some(service) = self.services.get_mut(id) else { return };
         let before = std::mem::replace(&mut service.nodes, nodes.clone());
+        service.has_served |= trouble.is_none() && !nodes.is_empty();
 
         let is_unmonitored = trouble.is_some_and(|it| it.reason == Reason::Unmonitored);
         match service.maintenance.as_mut().filter(|it| it.to_ms == OPEN) {
