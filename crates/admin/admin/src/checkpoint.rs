@@ -20,8 +20,8 @@ reports! {
              forget a member, or fence a host that has left it. Revert the changes individually instead"
         ),
         Halfway { number: String } = Other(
-            "Checkpoint {number} was written in the middle of a command, so its configuration is incomplete. Choose \
-             \"Undo\" in the row of that command instead"
+            "Checkpoint {number} was written in the middle of a command, so its configuration is incomplete. Undo that \
+             command as a whole; the history and 'relevo undo' list it"
         ),
         AdoptedService { id: String } = Other(
             "Restoring this checkpoint would stop {id} on all nodes, although it may have been running before the cluster \

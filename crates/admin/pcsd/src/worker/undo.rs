@@ -1,6 +1,7 @@
 //! Undoes commands and restores checkpoints, and asks the configuration history what that reverts.
 
-use admin::{Env, Error, checkpoint, reports};
+use admin::checkpoint::{self, CheckpointReport};
+use admin::{Env, Error, reports};
 use base::iso8601::Zone;
 use pacemaker_client::command::{self, Purpose};
 
@@ -29,6 +30,9 @@ pub(super) fn ask_history<T>(env: &mut Env<'_>, question: impl FnOnce(History<'_
 pub fn undo(env: &mut Env<'_>, number: &str) -> Result<(), Error> {
     let (before, after) = ask_history(env, |history| match history.difference_after(number) {
         Some(difference) => difference,
+        None if history.is_incomplete(number) => {
+            Err(Error::failed(CheckpointReport::Halfway { number: number.into() }))
+        }
         None => Err(Error::failed(UndoReport::NoCommand { number: number.into() })),
     })??;
 
