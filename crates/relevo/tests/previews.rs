@@ -404,7 +404,7 @@ fn an_undo_reverts_all_writes_of_a_command_and_none_of_another_between_them() {
 #[test]
 fn the_commands_that_move_or_remove_an_address_have_a_dry_run() {
     let Some(c) = cluster("address-dry-runs", 2) else { return };
-    c.change("nodo1", "relevo vip add 172.31.0.120 --name front --prefer nodo1.example.com --yes");
+    c.change("nodo1", "relevo vip add 172.31.0.120 --prefer nodo1.example.com --yes");
     let preview = |command: &str| {
         let before = c.ok("nodo1", "cibadmin -Q -o configuration");
         let text = c.ok("nodo1", &format!("{command} --dry-run"));

@@ -103,7 +103,11 @@ pub fn obstacle_now(schedule: &Schedule, id: &str) -> Option<Reason> {
         let own = state.resource(*index);
         own.is_primitive() && own.configured_id() == id && target_node(schedule, *index).is_some()
     };
-    let resource = state.config.resources.indices().find(is_placed).or_else(|| subject(schedule, id))?;
+    let mut resource = subject(schedule, id)?;
+    if !state.resource(resource).is_orphan {
+        resource = state.config.resources.indices().find(is_placed).unwrap_or(resource);
+    }
+
     if let Some(answer) = idle(schedule, resource) {
         return of_answer(schedule, &answer);
     }

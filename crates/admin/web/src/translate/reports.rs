@@ -50,8 +50,8 @@ pub fn spanish_report(report: &Report) -> Option<String> {
              olvidaría un miembro, o haría fencing de un equipo que ya no le pertenece. Revierta los cambios uno a uno"
         )),
         CheckpointReport::Halfway { number } => Some(format!(
-            "El checkpoint {number} se escribió en mitad de una orden, así que su configuración está incompleta. Elija \
-             «Deshacer» en la fila de esa orden"
+            "El checkpoint {number} se escribió en mitad de una orden, así que su configuración está incompleta. Deshaga \
+             esa orden entera; aparece en el historial y en 'relevo undo'"
         )),
         CheckpointReport::AdoptedService { id } => Some(format!(
             "Restaurar este checkpoint detendría {id} en todos los nodos, aunque quizá ya estaba en ejecución antes de que el \

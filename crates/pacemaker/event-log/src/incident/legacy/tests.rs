@@ -29,7 +29,7 @@ fn a_failed_stop_its_fencing_and_the_recovery_are_one_incident_in_any_order_of_a
             "{begun}; 40000 fenced n1; 40100 stop app n2 0; 40200 stop other n2 0; 41000 start db n2 0; 42000 start app n2 0"
         ));
         let [incident] = &find(&entries, true)[..] else { panic!("{entries:?}") };
-        assert_eq!(incident.brief(50_000).impact.english, "app, db were down for up to 40 s");
+        assert_eq!(incident.brief(50_000).impact.english, "db was down for up to 40 s, and app for less");
         assert_eq!(incident.fencing[0].cause, FenceCause::Scheduler { reason: "db failed there".into() });
         let report = incident.report(&entries, 50_000, &|ms| ms.to_string());
         assert!(report.contains("30000 n1 was lost after its fencing had been requested"), "{report}");
