@@ -41,6 +41,8 @@ const FOR_TESTS: &[&str] = &[
     // `crm cluster`. The server is in `UNPACKED`, and needs this library.
     "openssh-client",
     "libwrap0",
+    // Limits the SSH connections to a host of a lab.
+    "iptables",
     // Unpacks programs of Debian 13.
     "mmdebstrap",
     // Shell completion.
@@ -80,7 +82,6 @@ pub const FOR_FULL: &[&str] = &[
     "e2fsprogs",
     "g++",
     "gcc-aarch64-linux-gnu",
-    "iptables",
     "libc6-dev-arm64-cross",
     "libgcc-s1:arm64",
     "libpam0g:arm64",
