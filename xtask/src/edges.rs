@@ -26,6 +26,7 @@ const LAYERS: &[&[&str]] = &[
     &["agents"],
     &["runner", "connections"],
     &["simulate", "corosync"],
+    &["wording"],
     &["snapshot", "scheduler-tests"],
     &["admin-base"],
     &["admin"],

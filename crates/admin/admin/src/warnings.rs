@@ -7,6 +7,7 @@ use cib_model::nvset::{self, SetKind};
 use cib_model::{find, id, properties};
 use snapshot::Snapshot;
 use snapshot::keys::{self, Code, Key, KeyError, PROPERTY, Scope};
+use wording::Describe;
 use xml::{Document, Element};
 
 use crate::{Env, Error, Report, reports};
@@ -104,7 +105,7 @@ pub fn list(env: &mut Env<'_>) -> Result<Listing, Error> {
     for problem in snapshot.health.problems.iter().filter(|_| env.store.is_live()) {
         let key = snapshot::health::accepted::key(problem);
         if key.is_some() && active.iter().all(|(known, _)| *known != key) {
-            active.push((key, problem.to_string()));
+            active.push((key, problem.describe().english));
         }
     }
     Ok(Listing { active, silenced: snapshot.silenced })

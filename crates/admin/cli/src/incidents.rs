@@ -6,6 +6,7 @@ use event_log::incident::{Incident, State};
 use jiff::{Timestamp, tz::TimeZone};
 use serde_json::json;
 use snapshot::incidents::{now_ms, zoned_time};
+use wording::Account;
 use xml::Document;
 
 use crate::definition::{Command, Form, JSON, Opt};
@@ -101,25 +102,26 @@ fn show(request: &Request) -> Result<(), (ExitCode, String)> {
         ));
     }
     if request.is_json {
-        let mut data = json!(incident);
-        let timeline = incident.timeline(entries).into_iter();
+        let mut data = json!(Account(incident));
+        let timeline = Account(incident).timeline(entries).into_iter();
         data["timeline"] = timeline.map(|(at_ms, text)| json!({"at_ms": at_ms, "text": text})).collect();
         out_json(data);
     } else {
-        sys::out!("{}", incident.report(entries, now_ms(), &zoned_time));
+        sys::out!("{}", Account(incident).report(entries, now_ms(), &zoned_time));
     }
     Ok(())
 }
 
 fn list(all: &[Incident], is_json: bool) {
     if is_json {
-        return out(&format!("{:#}", json!({"schema": snapshot::SCHEMA, "incidents": all})));
+        let accounts = Vec::from_iter(all.iter().map(Account));
+        return out(&format!("{:#}", json!({"schema": snapshot::SCHEMA, "incidents": accounts})));
     }
     if all.is_empty() {
         out("No incidents.");
     }
     for incident in all {
         let (began, state) = (events::time(incident.began_ms), incident.state.to_string());
-        out(&format!("{}  {began}  {state:<10}  {}", incident.id, incident.headline(now_ms())));
+        out(&format!("{}  {began}  {state:<10}  {}", incident.id, Account(incident).headline(now_ms())));
     }
 }

@@ -92,7 +92,10 @@ fn why(call: &Call) -> Exit {
 
     let args = simulate::why::Args {
         resource: call.operands.first().cloned(),
-        health: Some(snapshot::live::diagnosed_health),
+        health: Some(simulate::why::LiveHealth {
+            of: snapshot::live::diagnosed_health,
+            lines: wording::block::why_lines,
+        }),
         mask: snapshot::secrets::masked,
         file: call.parsed(XML_FILE)?,
         json: call.is_json(),

@@ -1,41 +1,12 @@
 //! What is known of a node that is missing: whether, when and why it was fenced, and how it returns.
 
 use base::iso8601::Zone;
-use base::{Text, text};
 use event_log::incident::FenceCause;
-use health::{Facts, FailedStop, Origin, Problem, Reason};
+use health::{Facts, Origin, Problem, Reason};
 use status::Remedy;
+use wording::Advice;
 
-use crate::{Finding, Node, NodeKind, NodeState, Observation, Severity, Snapshot};
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Absence {
-    /// It has stopped answering, and is not known to have been fenced.
-    Lost(Doubt),
-    /// It is to be fenced although it has not been lost.
-    FencingRequested(FenceCause),
-    Fenced {
-        by: String,
-        time: String,
-        cause: FenceCause,
-        /// The stop that had failed there when the scheduler had it fenced.
-        failed_stop: Option<FailedStop>,
-    },
-}
-
-/// What is not known of a lost node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Doubt {
-    /// This partition has no quorum or no network, or sees its addresses served. The other nodes may well be the working cluster.
-    NoContact,
-    /// Fencing is disabled. If the node is only cut off, it runs a second copy of a service.
-    SecondCopy,
-    /// Fencing is disabled, so its services may still run.
-    Services,
-    /// Fencing is disabled, but the node can run nothing except addresses.
-    Addresses,
-    UntilFenced,
-}
+use crate::{Absence, Doubt, Finding, Node, NodeKind, NodeState, Observation, Severity, Snapshot};
 
 fn doubt(snapshot: &Snapshot, name: &str) -> Doubt {
     let has_services = snapshot.health.primitives.values().any(|it| it.is_service);
@@ -66,7 +37,7 @@ pub(crate) fn record(snapshot: &mut Snapshot, facts: &Facts, zone: Zone) {
                 it.reason == Reason::NodeOffline
                     && it.node.as_ref() == Some(&node.name)
                     && it.origin == Origin::Fault
-                    && it.detail.is_none()
+                    && !it.has_cause()
             });
 
         let fencing = facts.fencing_of(&node.name);
@@ -156,10 +127,6 @@ pub(crate) fn restore_votes(snapshot: &Snapshot) -> Option<Remedy> {
         return Some(remedy(snapshot, first));
     }
 
-    let names: Vec<&str> = missing.iter().map(|it| it.name.as_str()).collect();
-    let names = Text { english: names.join(" or "), spanish: names.join(" o ") };
-    Some(Remedy::Manual(text!(
-        "bring back {names}, which may still be running: check the network and the power, then pcs cluster start {first}",
-        "recupere {names:#}, que puede seguir en marcha: revise la red y la alimentación, y después pcs cluster start {first}"
-    )))
+    let nodes = missing.iter().map(|it| it.name.clone()).collect();
+    Some(Remedy::from(Advice::BringBack { first: first.into(), nodes }))
 }

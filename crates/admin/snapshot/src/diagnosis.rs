@@ -5,15 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use base::{Text, text};
-use event_log::one_line;
 use health::{Health, Level, Origin, Problem, Reason, Trials, accepted};
 use simulate::why::ReasonKind;
 use status::Remedy;
+use wording::{Summary, block};
 
 use crate::{
     Code, Finding, Node, NodeState, Observation, Severity, Snapshot, State, absences, evidence, hints,
-    warnings, wording,
+    warnings,
 };
 
 /// The most reports of agents in the explanation of a problem.
@@ -92,8 +91,12 @@ impl Diagnosis<'_, '_> {
             let finding = &findings[index];
             let is_symptom = problem.resource.as_ref().is_some_and(|id| finding.dependents.contains(id));
             let list = if is_symptom { &mut symptoms } else { &mut causes };
-            let remedy = finding.remedy.as_ref().map(|it| wording::step(it).line());
-            list.push(Problem { explanation: explanation(finding), remedy, ..problem.clone() });
+            let remedy = finding.remedy.as_ref().map(|it| block::step_line(&block::step(it)));
+            list.push(Problem {
+                explanation: explanation(finding),
+                remedy,
+                ..wording::problem::with_detail(problem.clone())
+            });
         }
 
         for finding in &mut findings[warning_count..] {
@@ -200,7 +203,7 @@ impl Diagnosis<'_, '_> {
 
         let node = problem.node.clone().unwrap_or_default();
         let is_alone = self.snapshot.nodes.iter().filter(|it| it.state.is_there()).count() == 1;
-        let lacks_node = (problem.origin == Origin::Expected || is_alone) && problem.detail.is_none();
+        let lacks_node = (problem.origin == Origin::Expected || is_alone) && !problem.has_cause();
         match &problem.reason {
             Reason::NodeOffline | Reason::NodeUnclean | Reason::PossibleSplit { .. } => Root::Absence(node),
             Reason::NoFailover | Reason::MissingInstances { .. }
@@ -231,16 +234,20 @@ impl Diagnosis<'_, '_> {
             None => Code::Down,
         };
         let subject = problem.resource.as_deref().or(problem.node.as_deref()).unwrap_or_default();
-        let quote =
-            |detail: &String| Observation::Detail { node: problem.node.clone(), words: one_line(detail) };
+        let quote = |words| Observation::Detail { node: problem.node.clone(), words };
         let mut finding = Finding {
-            cause: problem.detail.as_ref().map(quote),
+            cause: wording::problem::detail(problem).map(quote),
             is_warning: problem.reason == Reason::LastVote,
-            ..Finding::notice(code, subject, problem.summary(), hints::of(problem, snapshot))
+            ..Finding::notice(
+                code,
+                subject,
+                Summary::Problem(Box::new(problem.clone())),
+                hints::of(problem, snapshot),
+            )
         };
 
         let lacks_node = matches!(problem.reason, Reason::NoFailover | Reason::MissingInstances { .. })
-            && problem.detail.is_none();
+            && !problem.has_cause();
         let standby = snapshot.nodes.iter().find(|it| it.state == NodeState::Standby).map(|it| &it.name);
         if let Some(node) = standby.filter(|_| lacks_node && problem.origin == Origin::Expected) {
             finding.cause = Some(Observation::Standby { node: node.clone() });
@@ -249,18 +256,11 @@ impl Diagnosis<'_, '_> {
             finding.cause = Some(Observation::Scheduler(reason.kind));
             finding.remedy = reason.remedy.or(finding.remedy);
         } else if problem.reason == Reason::LastVote {
-            finding.summary = text!(
-                "If one more node fails, the cluster loses quorum and stops its resources",
-                "Si falla un nodo más, el clúster perderá el quórum y detendrá sus recursos"
-            );
+            finding.summary = Summary::LastVote;
         } else if hints::contested_address(problem, snapshot).is_some() {
-            finding.summary =
-                text!("the address of {subject} is in use twice", "la dirección de {subject} está duplicada");
+            finding.summary = Summary::Contested { subject: subject.into() };
         } else if let Some(node) = drained_node(problem, snapshot) {
-            finding.summary = text!(
-                "{subject} is being moved off {node}, which is in standby",
-                "{subject} se está trasladando desde {node}, que está en standby"
-            );
+            finding.summary = Summary::Draining { subject: subject.into(), node: node.into() };
         }
 
         finding
@@ -271,12 +271,10 @@ impl Diagnosis<'_, '_> {
 fn name_other_services(health: &Health, finding: &mut Finding) {
     let [first, others @ ..] = &finding.resources[..] else { return };
     let service = health.service_id(first);
-    let others = Vec::from_iter(others.iter().filter(|id| health.service_id(id) != service));
+    let others = Vec::from_iter(others.iter().filter(|id| health.service_id(id) != service).cloned());
 
     if *first == finding.subject && !others.is_empty() {
-        let summary = &finding.summary;
-        let others = Text::list(&others);
-        finding.summary = text!("{summary} (likewise {others})", "{summary:#} (también {others:#})");
+        finding.summary = Summary::Likewise { summary: Box::new(finding.summary.clone()), others };
     }
 }
 
@@ -335,7 +333,7 @@ fn explanation(finding: &Finding) -> Option<String> {
 fn lacks_reason(problem: &Problem, snapshot: &Snapshot) -> bool {
     let resource = problem.resource.as_ref().and_then(|id| snapshot.resource(id));
     problem.origin == Origin::Fault
-        && problem.detail.is_none()
+        && !problem.has_cause()
         && resource.is_some_and(|it| it.state == State::Stopped && it.reason.is_none())
 }
 

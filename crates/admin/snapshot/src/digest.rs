@@ -6,14 +6,16 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use base::{Text, text};
-use event_log::diagnosis::{Block, CAUSES_MAX};
-use event_log::incident::{Incident, Place, Verdict, describe_outage, name_services};
+use event_log::diagnosis::Block;
+use event_log::incident::{Incident, Place, Unserved, Verdict};
 use health::{Diagnosed, Level, Origin, Problem, Reason};
 use status::Remedy;
+use wording::{Describe, Services, Summary, block};
 
-use crate::{Code, Failure, Finding, Observation, Severity, Snapshot, evidence, wording};
+use crate::{Code, Failure, Finding, Observation, Severity, Snapshot, evidence};
 
+/// The most causes and steps that a block shows.
+const CAUSES_MAX: usize = 5;
 const STEPS_MAX: usize = 3;
 
 /// One block of a screen.
@@ -21,7 +23,7 @@ const STEPS_MAX: usize = 3;
 pub struct Topic<'a> {
     pub severity: Severity,
     /// What is wrong.
-    pub title: Text,
+    pub title: Summary,
     /// The title says no more than which services do not work.
     is_outage: bool,
     /// Those of the health that it shows.
@@ -41,7 +43,7 @@ pub struct Topic<'a> {
 }
 
 impl Topic<'_> {
-    fn new(severity: Severity, title: Text) -> Self {
+    fn new(severity: Severity, title: Summary) -> Self {
         Topic {
             severity,
             title,
@@ -64,14 +66,14 @@ impl Topic<'_> {
     /// The topic in words.
     pub fn block(&self) -> Block {
         let mut block = Block {
-            title: self.title.clone(),
+            title: self.title.describe(),
             is_urgent: self.severity >= Severity::Serious,
             is_outage: self.is_outage,
             causes: self.causes.iter().take(CAUSES_MAX).map(Observation::to_cause).collect(),
             omitted_causes: self.causes.len().saturating_sub(CAUSES_MAX),
             failure: self.failure.map(|(id, it)| (id.into(), it.node.clone())),
-            steps: self.steps.iter().map(wording::step).collect(),
-            last_resort: self.lead.and_then(|it| it.last_resort.as_ref()).map(wording::step),
+            steps: self.steps.iter().map(block::step).collect(),
+            last_resort: self.lead.and_then(|it| it.last_resort.as_ref()).map(block::step),
             marks: self.causes.iter().filter_map(Observation::mark).collect(),
             errors: self.failure.map(|(_, it)| it.stderr.clone()).unwrap_or_default(),
             change: self.incident.and_then(Incident::suspect_change).cloned(),
@@ -178,10 +180,7 @@ impl Snapshot {
 
         let first = *findings.first()?;
         if first.code == Code::Protection && self.is_fencing_off && self.has_only_virtual_ips {
-            let title = text!(
-                "No fencing: a network split can put an address on several nodes",
-                "Sin fencing: una partición de la red puede dejar una dirección en varios nodos"
-            );
+            let title = Summary::NoFencing;
             return Some(Topic { is_remark: true, ..Topic::new(Severity::Notice, title) });
         }
 
@@ -194,13 +193,10 @@ impl Snapshot {
         if first.code == Code::Fencing
             && let Some(waiting) = self.unserved(&findings)
         {
-            title = text!("{title}; {waiting}", "{title:#}; {waiting:#}");
+            title = Summary::Both { title: Box::new(title), waiting: Box::new(waiting) };
         }
         if risks_quorum {
-            title = text!(
-                "{title}; the loss of another node would cost quorum",
-                "{title:#}; la pérdida de otro nodo costaría el quórum"
-            );
+            title = Summary::RisksQuorum { title: Box::new(title) };
         }
 
         let lead = findings.iter().copied().find(|it| it.remedy.is_some());
@@ -222,7 +218,7 @@ impl Snapshot {
     }
 
     /// The title of a block whose most urgent finding is that services do not work.
-    fn outage(&self, findings: &[&Finding]) -> Option<Text> {
+    fn outage(&self, findings: &[&Finding]) -> Option<Summary> {
         let first = findings.first().filter(|it| matches!(it.code, Code::Down | Code::Stopped))?;
         let problem = first.problems.first().filter(|it| it.origin == Origin::Fault)?;
         let is_outage = match problem.reason {
@@ -234,7 +230,7 @@ impl Snapshot {
     }
 
     /// Names the services of these findings that do not work.
-    fn unserved(&self, findings: &[&Finding]) -> Option<Text> {
+    fn unserved(&self, findings: &[&Finding]) -> Option<Summary> {
         let place_of = |id: &str| self.health.primitives.get(id).map(|it| &it.place);
         // An address that is in place serves nobody while the service behind it is down.
         let verdict = |id| {
@@ -248,7 +244,12 @@ impl Snapshot {
 
         let problems = findings.iter().flat_map(|it| &it.problems);
         let ids = problems.filter(is_outage).filter_map(|it| it.resource.as_deref());
-        describe_outage(&ids.map(|id| (id, verdict(id))).collect(), place_of)
+        let mut unserved = Unserved::default();
+        for id in ids {
+            unserved.verdicts.insert(id.into(), verdict(id));
+            unserved.places.extend(place_of(id).map(|it| (id.into(), it.clone())));
+        }
+        (!unserved.verdicts.is_empty()).then_some(Summary::Outage(unserved))
     }
 
     /// Unless the block has an outage as its title, it has the summary of the first finding.
@@ -296,7 +297,7 @@ impl Snapshot {
             let failures = evidence::barring_failures(self, resource);
             let Some(latest) = failures.iter().copied().max_by_key(|it| it.at_s) else { continue };
 
-            let has_evidence = |it: &Finding| it.evidence.contains(&Observation::of_failure(id, latest));
+            let has_evidence = |it: &Finding| it.evidence.contains(&evidence::observation(id, latest));
             let has_cleanup = |it: &Finding| it.remedy == Some(Remedy::CleanUpResource(id.into()));
             let mut known = self.distinct_findings().chain(&self.silenced_findings);
             if known.any(|it| has_evidence(it) || has_cleanup(it)) {
@@ -304,10 +305,10 @@ impl Snapshot {
             }
 
             let nodes: BTreeSet<&str> = failures.iter().map(|it| it.node.as_str()).collect();
-            let names = Text::list(&Vec::from_iter(&nodes));
-            let title = text!("{id} cannot run on {names}", "No es posible ejecutar {id} en {names:#}");
+            let title =
+                Summary::Barred { id: id.into(), nodes: nodes.iter().map(ToString::to_string).collect() };
             topics.push(Topic {
-                causes: failures.iter().map(|it| Observation::of_failure(id, it)).collect(),
+                causes: failures.iter().map(|it| evidence::observation(id, it)).collect(),
                 failure: Some((id, latest)),
                 steps: vec![evidence::repair(id, nodes)],
                 ..Topic::new(Severity::Notice, title)
@@ -317,31 +318,27 @@ impl Snapshot {
     }
 
     /// The summary of a finding, with only the first few names of the stopped resources.
-    fn summary(&self, finding: &Finding) -> Text {
+    fn summary(&self, finding: &Finding) -> Summary {
         if finding.code != Code::Stopped {
             return finding.summary.clone();
         }
 
         let own = finding.resources.iter().filter(|it| !finding.dependents.contains(it));
-        let names = self.name_services(own.map(String::as_str));
-        text!("{names} cannot run", "no es posible ejecutar {names:#}")
+        Summary::StoppedInBrief(self.name_services(own.map(String::as_str)))
     }
 
-    fn with_dependents(&self, finding: &Finding) -> Text {
+    fn with_dependents(&self, finding: &Finding) -> Summary {
         let summary = self.summary(finding);
         if finding.dependents.is_empty() {
             return summary;
         }
 
         let names = self.name_services(finding.dependents.iter().map(String::as_str));
-        text!(
-            "{summary}; stopped as a result: {names}",
-            "{summary:#}; detenidos como consecuencia: {names:#}"
-        )
+        Summary::WithDependents { summary: Box::new(summary), names }
     }
 
-    pub(crate) fn name_services<'a>(&'a self, ids: impl Iterator<Item = &'a str>) -> Text {
-        name_services(ids, |id| self.health.primitives.get(id).map(|it| &it.place))
+    pub(crate) fn name_services<'a>(&'a self, ids: impl Iterator<Item = &'a str>) -> Services {
+        Services::new(ids, |id| self.health.primitives.get(id).map(|it| &it.place))
     }
 }
 

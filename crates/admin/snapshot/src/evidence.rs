@@ -37,7 +37,7 @@ pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
             failures.push(failure);
         }
     }
-    finding.evidence.extend(failures.iter().map(|(id, failure)| Observation::of_failure(id, failure)));
+    finding.evidence.extend(failures.iter().map(|(id, failure)| observation(id, failure)));
 
     let Some(&(id, latest)) = failures.first() else { return };
     finding.latest_failure = Some((id.into(), latest.clone()));
@@ -70,7 +70,7 @@ fn failures_behind<'a>(snapshot: &Snapshot, problem: &Problem, resource: &'a Res
     match problem.reason {
         _ if problem.origin == Origin::Expected => Vec::new(),
         // With a detail, the problem has a failure that the CIB lacks.
-        Reason::Flapping { .. } if problem.detail.is_none() => {
+        Reason::Flapping { .. } if !problem.has_cause() => {
             Vec::from_iter(resource.failures.iter().max_by_key(|it| it.at_s))
         }
         Reason::NotRunning
@@ -86,8 +86,7 @@ fn failures_behind<'a>(snapshot: &Snapshot, problem: &Problem, resource: &'a Res
                 found.extend(resource.failures.iter().filter(is_lasting));
             }
 
-            let is_named =
-                |it: &&Failure| problem.detail.is_some() && problem.node.as_ref() == Some(&it.node);
+            let is_named = |it: &&Failure| problem.has_cause() && problem.node.as_ref() == Some(&it.node);
             found.extend(resource.failures.iter().filter(is_named).max_by_key(|it| it.at_s));
             found
         }
@@ -127,5 +126,18 @@ fn needs_repair(finding: &Finding, id: &str) -> bool {
         )
         | None => finding.problems.iter().any(|it| it.origin == Origin::Fault),
         Some(_) => false,
+    }
+}
+
+pub(crate) fn observation(resource: &str, failure: &Failure) -> Observation {
+    let (operation, words) = match &failure.start_failure {
+        Some(words) => ("start", words),
+        None => (failure.operation.as_str(), &failure.text),
+    };
+    Observation::Failure {
+        resource: resource.into(),
+        node: failure.node.clone(),
+        operation: operation.into(),
+        words: event_log::one_line(words),
     }
 }

@@ -2,13 +2,13 @@
 
 use std::fmt;
 
-use base::Text;
 use event_log::incident::Incident;
 use health::keys::{Code, Key};
 use health::{Level, Origin, Problem};
 use serde::{Serialize, Serializer};
 use simulate::why::ReasonKind;
 use status::Remedy;
+use wording::Summary;
 
 use crate::{Failure, Observation};
 
@@ -32,7 +32,7 @@ pub struct Finding {
     /// The resource, node or file concerned; empty for the whole cluster.
     pub subject: String,
     pub severity: Severity,
-    pub summary: Text,
+    pub summary: Summary,
     pub cause: Option<Observation>,
     /// What agents have reported, the latest first, and what has happened to missing nodes.
     pub evidence: Vec<Observation>,
@@ -57,7 +57,7 @@ impl Finding {
     pub(crate) fn notice(
         code: Code,
         subject: &str,
-        summary: Text,
+        summary: Summary,
         remedy: impl Into<Option<Remedy>>,
     ) -> Finding {
         Finding {
@@ -81,7 +81,7 @@ impl Finding {
     pub(crate) fn serious(
         code: Code,
         subject: &str,
-        summary: Text,
+        summary: Summary,
         remedy: impl Into<Option<Remedy>>,
     ) -> Finding {
         Finding { severity: Severity::Serious, ..Finding::notice(code, subject, summary, remedy) }

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use base::{Text, text};
 use cib_model::ClusterOptions;
-use cib_model::renamed::Conflict;
 use cib_model::resource::{Kind, Resource};
 use cib_model::vip::{self, Part, QuorumRules, VirtualIp};
 use fencer::lint::Fix;
@@ -12,6 +10,7 @@ use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
 use scheduler::ClusterState;
 use scheduler::config::QuorumPolicy;
 use status::Remedy;
+use wording::{Hazard, Summary};
 use xml::Document;
 
 use crate::ring_settings::{VIP_CONSENSUS, VIP_DEADTIME, has_vip_deadtime};
@@ -23,8 +22,8 @@ pub const DISK_AGENT: &str = "fence_sbd";
 pub const FAST_TOKEN_MS: u64 = 150;
 const WAIT: &str = "stonith-watchdog-timeout";
 
-fn hazard(summary: Text, remedy: Remedy) -> Finding {
-    Finding::serious(Code::FencingSetup, "", summary, remedy)
+fn hazard(hazard: Hazard, remedy: Remedy) -> Finding {
+    Finding::serious(Code::FencingSetup, "", Summary::Hazard(hazard), remedy)
 }
 
 /// A node, and its SBD settings; `None` if it is known not to use SBD.
@@ -47,11 +46,7 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
     // With disks, their header has the timeout.
     let lacks_timeout = |state: &SbdState| state.timeout_s == 0 && state.disks.is_empty();
     for (node, _) in states().filter(|(_, state)| lacks_timeout(state)) {
-        let summary = text!(
-            "SBD_WATCHDOG_TIMEOUT on {node} is not a time of at least a second, so SBD cannot guarantee its reset",
-            "SBD_WATCHDOG_TIMEOUT en {node} no es un tiempo de al menos un segundo, por lo que SBD no \
-             puede garantizar su reinicio"
-        );
+        let summary = Hazard::NoWatchdogTimeout { node: node.into() };
         found.push(hazard(summary, Remedy::ShowSbd));
     }
     found.extend(differences(nodes));
@@ -65,10 +60,7 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
     found.extend(dlm(cluster));
     found.extend(conflicts(&cluster.config.options.values));
     if ring.is_some_and(|ring| ring.is_two_node && ring.device.is_some()) {
-        let summary = text!(
-            "corosync.conf has both two_node and a quorum device, so Corosync will not start again",
-            "corosync.conf tiene two_node y un dispositivo de quórum: Corosync no volverá a iniciarse"
-        );
+        let summary = Hazard::TwoNodeWithDevice;
         found.push(hazard(summary, Remedy::RemoveTwoNode));
     }
     if cluster.config.options.fencing_enabled {
@@ -77,12 +69,7 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
     if ring.is_some_and(|ring| ring.is_two_node && ring.skips_wait_for_all)
         && (cluster.config.options.fencing_enabled || Resource::all(&cluster.config.cib).any(may_hold_data))
     {
-        let summary = text!(
-            "With wait_for_all: 0 in corosync.conf, a node that boots without contact to its peer takes \
-             over, so it can fence a healthy node or use outdated data",
-            "Con wait_for_all: 0 en corosync.conf, un nodo que arranca sin contacto con el otro toma el \
-             control: puede aplicar fencing a un nodo sano o usar datos obsoletos"
-        );
+        let summary = Hazard::NoWaitForAll;
         found.push(hazard(summary, Remedy::Protect));
     }
     found.extend(ring.and_then(|ring| vip_settings(cluster, ring)));
@@ -101,11 +88,7 @@ fn unfenced_addresses(cluster: &ClusterState) -> Option<Finding> {
         return None;
     }
 
-    let ids = Vec::from_iter(owners).join(", ");
-    let summary = text!(
-        "With requires=nothing, a virtual IP ({ids}) does not wait for fencing, so it can run on two nodes",
-        "Con requires=nothing, una IP virtual ({ids}) no espera al fencing, y puede ejecutarse en dos nodos"
-    );
+    let summary = Hazard::UnfencedAddresses { ids: owners.into_iter().map(String::from).collect() };
     Some(hazard(summary, Remedy::Protect))
 }
 
@@ -114,19 +97,14 @@ fn vip_settings(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> 
     let cib = &cluster.config.cib;
     let present =
         [ring.has_vip_consensus().then_some(VIP_CONSENSUS), has_vip_deadtime(cib).then_some(VIP_DEADTIME)];
-    let settings =
-        Vec::from_iter(present.iter().flatten().map(|(name, value)| format!("{name}={value}"))).join(", ");
+    let settings = Vec::from_iter(present.iter().flatten().map(|(name, value)| format!("{name}={value}")));
     if settings.is_empty()
         || !(cluster.config.options.fencing_enabled || Resource::all(cib).any(may_hold_data))
     {
         return None;
     }
 
-    let summary = text!(
-        "With the short timeouts of relevo vip ({settings}), a slow node can be fenced, or a resource can run twice",
-        "Con los timeouts cortos de relevo vip ({settings}), un nodo lento puede sufrir fencing, o un recurso puede \
-         ejecutarse dos veces"
-    );
+    let summary = Hazard::ShortVipTimeouts { settings };
     Some(hazard(summary, Remedy::Protect))
 }
 
@@ -151,10 +129,7 @@ pub fn addresses_bound_to_quorum<'a>(cluster: &'a ClusterState, ring: &RingSetti
 /// A pair that has nothing to lose by starting alone, but whose addresses stay down if only one node returns after a power cut.
 pub(crate) fn waits_needlessly(cluster: &ClusterState, ring: &RingSettings) -> Option<Finding> {
     let waits = ring.is_two_node && !addresses_bound_to_quorum(cluster, ring).is_empty();
-    let summary = text!(
-        "With wait_for_all, a node that boots while its peer is down does not take the virtual IPs",
-        "Con wait_for_all, un nodo que arranca mientras el otro está caído no toma las IP virtuales"
-    );
+    let summary = Summary::WaitsNeedlessly;
     (waits && !Resource::all(&cluster.config.cib).any(may_hold_data))
         .then(|| Finding::notice(Code::WaitForAll, "", summary, Remedy::ServeWithoutQuorum))
 }
@@ -165,10 +140,7 @@ pub fn unprotected_traffic(ring: &RingSettings) -> Option<Finding> {
         return None;
     }
 
-    let summary = text!(
-        "Cluster traffic is not encrypted or authenticated, so any host on its network can control the cluster",
-        "El tráfico del clúster no está cifrado ni autenticado: cualquier host de su red puede controlarlo"
-    );
+    let summary = Summary::UnprotectedTraffic;
     let remedy = if ring.is_knet { Remedy::EncryptTraffic } else { Remedy::SwitchToKnet };
     Some(Finding::notice(Code::UnprotectedTraffic, "", summary, remedy))
 }
@@ -201,37 +173,25 @@ pub fn beside_virtual_ips(cib: &Document) -> Vec<Resource<'_>> {
 /// The hazard that fencing has with this token timeout, if any.
 pub fn short_token(ring: &RingSettings) -> Option<Finding> {
     let token_ms = ring.token_ms;
-    let summary = text!(
-        "With fencing and a token timeout of {token_ms} ms, a brief stall gets a healthy node fenced",
-        "Con fencing y un timeout de token de {token_ms} ms, una pausa breve provoca el fencing de un nodo sano"
-    );
+    let summary = Hazard::ShortToken { token_ms };
     (token_ms <= FAST_TOKEN_MS).then(|| hazard(summary, Remedy::ResetTokenTimeout))
 }
 
 /// The renamed properties whose two names disagree. Setting either name sets both.
 pub fn conflicts(options: &ClusterOptions) -> impl Iterator<Item = Finding> {
     options.conflicts().iter().map(|conflict| {
-        let Conflict { former, former_value, current, current_value, in_effect } = conflict;
-        let summary = text!(
-            "{former}={former_value} contradicts {current}={current_value}, which is the same property; \
-             the safer value, {in_effect}, applies",
-            "{former}={former_value} contradice {current}={current_value}, que es la misma propiedad; \
-             se aplica el valor más seguro, {in_effect}"
-        );
-        hazard(summary, Remedy::UnifyProperty { name: former, value: in_effect.clone() })
+        let summary = Hazard::Contradiction { conflict: conflict.clone() };
+        hazard(summary, Remedy::UnifyProperty { name: conflict.former, value: conflict.in_effect.clone() })
     })
 }
 
 fn missing_devices(node: &str, state: &SbdState) -> Vec<Finding> {
     let one = |path: &String| {
         if *path == state.watchdog {
-            let summary = text!(
-                "{node} has no watchdog {path}, so SBD cannot guarantee its reset",
-                "{node} no tiene el watchdog {path}, por lo que SBD no puede garantizar su reinicio"
-            );
+            let summary = Hazard::NoWatchdog { node: node.into(), path: path.into() };
             return hazard(summary, Remedy::ListWatchdogs);
         }
-        let summary = text!("{node} cannot see the SBD disk {path}", "{node} no ve el disco de SBD {path}");
+        let summary = Hazard::NoDisk { node: node.into(), path: path.into() };
         hazard(summary, Remedy::ShowDisk(path.clone()))
     };
     state.missing.iter().map(one).collect()
@@ -256,12 +216,8 @@ fn differences(nodes: &[NodeSbd]) -> Option<Finding> {
         let all: Vec<_> =
             nodes.iter().filter_map(|(node, state)| Some((node, value(state.as_ref())?))).collect();
         let differs = all.iter().zip(all.iter().skip(1)).any(|(one, next)| one.1 != next.1);
-        let values: Vec<String> = all.iter().map(|(node, value)| format!("{value} on {node}")).collect();
-        let values = values.join(", ");
-        let summary = text!(
-            "SBD settings differ between the nodes ({setting}): {values}",
-            "La configuración de SBD difiere entre los nodos ({setting}): {values}"
-        );
+        let values = all.into_iter().map(|(node, value)| (node.clone(), value)).collect();
+        let summary = Hazard::SbdDiffers { setting, values };
         differs.then(|| hazard(summary, Remedy::ShowSbd))
     })
 }
@@ -288,30 +244,17 @@ fn without_disks(cluster: &ClusterState, ring: Option<&RingSettings>, watchdog_s
     let mut found = Vec::new();
     if let Some(wait_s) = wait_s(cluster).filter(|wait_s| *wait_s < watchdog_s.saturating_mul(2)) {
         let remedy = Remedy::SetTimeout { name: WAIT, seconds: watchdog_s.saturating_mul(2) };
-        let summary = text!(
-            "{WAIT} ({wait_s} s) is less than twice the watchdog timeout ({watchdog_s} s), so a \
-             resource could run twice",
-            "stonith-watchdog-timeout ({wait_s} s) es menor que el doble del timeout del watchdog \
-             ({watchdog_s} s): un recurso podría ejecutarse dos veces"
-        );
+        let summary = Hazard::ShortWait { wait_s, watchdog_s };
         found.push(hazard(summary, remedy));
     }
     match ring.map(|ring| (ring.device, ring.is_two_node)) {
         Some((Some(device), _)) if device.sync_timeout_ms >= watchdog_s.saturating_mul(1_000) => {
             let sync_s = device.sync_timeout_ms / 1_000;
-            let summary = text!(
-                "sync_timeout ({sync_s} s) of the quorum device is not shorter than the watchdog timeout \
-             ({watchdog_s} s), so SBD could reset healthy nodes",
-                "sync_timeout ({sync_s} s) del dispositivo de quórum no es menor que el timeout del \
-             watchdog ({watchdog_s} s): SBD podría reiniciar nodos sanos"
-            );
+            let summary = Hazard::LongSync { sync_s, watchdog_s };
             found.push(hazard(summary, Remedy::SetSbdTimeout(device.min_watchdog_s())));
         }
         Some((None, true)) => {
-            let summary = text!(
-                "With two nodes and neither a disk nor a quorum device, SBD resets both nodes when one fails",
-                "Con dos nodos y sin disco ni dispositivo de quórum, SBD reinicia ambos si uno falla"
-            );
+            let summary = Hazard::NoWitness;
             found.push(hazard(summary, Remedy::ProtectWithWitness));
         }
         _ => {}
@@ -322,23 +265,14 @@ fn without_disks(cluster: &ClusterState, ring: Option<&RingSettings>, watchdog_s
 fn with_disks(cluster: &ClusterState, state: &SbdState) -> Vec<Finding> {
     let mut found = Vec::new();
     if wait_s(cluster).is_some() {
-        let summary = text!(
-            "{WAIT} is set, but a node that sees its SBD disk does not reset itself, so a resource could run twice",
-            "stonith-watchdog-timeout está definido, pero un nodo que ve su disco de SBD no se reinicia \
-             a sí mismo: un recurso podría ejecutarse dos veces"
-        );
+        let summary = Hazard::WaitWithDisk;
         found.push(hazard(summary, Remedy::SetTimeout { name: WAIT, seconds: 0 }));
     }
     let (Some(msgwait_s), watchdog_s) = (state.msgwait_s, state.timeout_s) else { return found };
     let twice_s = watchdog_s.saturating_mul(2);
     if msgwait_s < twice_s {
         let remedy = Remedy::SetUpSbdDisks { watchdog_s, msgwait_s: twice_s };
-        let summary = text!(
-            "msgwait ({msgwait_s} s) on the SBD disks is less than twice the watchdog timeout \
-             ({watchdog_s} s), so a resource could run twice",
-            "msgwait ({msgwait_s} s) de los discos de SBD es menor que el doble del timeout del \
-             watchdog ({watchdog_s} s): un recurso podría ejecutarse dos veces"
-        );
+        let summary = Hazard::ShortMsgwait { msgwait_s, watchdog_s };
         found.push(hazard(summary, remedy));
     }
     let (enough_s, timeout_s) = (time_for_msgwait_s(msgwait_s), fencing_timeout_s(cluster));
@@ -346,10 +280,7 @@ fn with_disks(cluster: &ClusterState, state: &SbdState) -> Vec<Finding> {
         || Resource::all(&cluster.config.cib).filter(|resource| resource.agent().kind == DISK_AGENT);
     if timeout_s <= msgwait_s && devices().all(|device| device.parameter("pcmk_reboot_timeout").is_none()) {
         let remedy = Remedy::SetTimeout { name: "stonith-timeout", seconds: enough_s };
-        let summary = text!(
-            "stonith-timeout ({timeout_s} s) does not exceed msgwait ({msgwait_s} s), so fencing with SBD will fail",
-            "stonith-timeout ({timeout_s} s) no supera msgwait ({msgwait_s} s): el fencing con SBD fallará"
-        );
+        let summary = Hazard::ShortFencingTimeout { timeout_s, msgwait_s };
         found.push(hazard(summary, remedy));
     }
     for device in devices() {
@@ -358,12 +289,7 @@ fn with_disks(cluster: &ClusterState, state: &SbdState) -> Vec<Finding> {
         if let Some(timeout_s) = own.filter(|own_s| (1..=msgwait_s).contains(own_s)) {
             let fix = Fix::set(device.id(), "power_timeout", &enough_s.to_string());
             let device = device.id();
-            let summary = text!(
-                "power_timeout ({timeout_s} s) of {device} does not exceed msgwait ({msgwait_s} s), so \
-             fencing with SBD will fail",
-                "power_timeout ({timeout_s} s) de {device} no supera msgwait ({msgwait_s} s): el fencing \
-             con SBD fallará"
-            );
+            let summary = Hazard::ShortPowerTimeout { device: device.into(), timeout_s, msgwait_s };
             found.push(hazard(summary, Remedy::FixFencing(fix)));
         }
     }
@@ -384,10 +310,7 @@ fn dlm(cluster: &ClusterState) -> Option<Finding> {
         .filter(|_| !cluster.config.options.fencing_enabled)
         .find(is_dlm)?
         .id();
-    let summary = text!(
-        "{resource} runs DLM, which neither starts nor recovers without fencing",
-        "{resource} ejecuta DLM, que no se inicia ni se recupera sin fencing"
-    );
+    let summary = Hazard::DlmWithoutFencing { resource: resource.into() };
     Some(hazard(summary, Remedy::Protect))
 }
 

@@ -1,13 +1,13 @@
 //! The next step for each kind of problem, unless the scheduler's reason or an agent's failure gives a more precise one.
 
-use base::text;
 use health::{Level, Origin, Problem, Reason};
 use status::Remedy;
+use wording::Advice;
 
 use crate::{CheckState, Node, NodeState, Snapshot, State, absences};
 
 pub(crate) fn of(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
-    if let Some(hint) = problem.hint() {
+    if let Some(hint) = wording::problem::hint(problem) {
         return Some(Remedy::Manual(hint));
     }
 
@@ -28,22 +28,17 @@ pub(crate) fn of(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
         }
         (Reason::Pinned, Some(id)) => Remedy::ExplainResource(id),
         (_, Some(_)) if is_being_recovered(problem, snapshot) => return None,
-        (_, Some(id)) if is_fault && problem.detail.is_some() && !node.is_empty() => {
-            Remedy::CleanUpResource(id)
-        }
+        (_, Some(id)) if is_fault && problem.has_cause() && !node.is_empty() => Remedy::CleanUpResource(id),
         (_, Some(_)) if is_in_progress(problem, snapshot) => return None,
         (_, Some(id)) => Remedy::ExplainResource(id),
         (Reason::NodeOffline | Reason::PossibleSplit { .. }, _) => Remedy::StartNode(node.into()),
-        (Reason::NodeUnclean, _) if problem.detail.is_some() => Remedy::FenceNode(node.into()),
+        (Reason::NodeUnclean, _) if problem.has_cause() => Remedy::FenceNode(node.into()),
         (Reason::NodeUnhealthy, _) => match snapshot.node(node)? {
             Node { state: NodeState::StandbyOnFail, .. } => Remedy::ShowMembers,
             Node { has_bad_health: true, .. } => Remedy::ShowHealthAttributes,
-            _ => Remedy::Manual(text!(
-                "check the network between {node} and the hosts that it pings",
-                "revise la red entre {node} y los equipos a los que hace ping"
-            )),
+            _ => Remedy::from(Advice::CheckPingedHosts { node: node.into() }),
         },
-        (Reason::LastVote, _) if problem.detail.is_some() => Remedy::ShowQuorumDevice,
+        (Reason::LastVote, _) if problem.has_cause() => Remedy::ShowQuorumDevice,
         (Reason::NoQuorum | Reason::LastVote, _) => {
             absences::restore_votes(snapshot).unwrap_or(Remedy::ShowQuorum)
         }
@@ -56,7 +51,7 @@ pub(crate) fn of(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
 pub(crate) fn is_in_progress(problem: &Problem, snapshot: &Snapshot) -> bool {
     let resource = problem.resource.as_ref().and_then(|id| snapshot.resource(id));
     problem.origin == Origin::Transition
-        && (problem.detail.is_some() || resource.is_some_and(|it| it.state == State::Starting))
+        && (problem.has_cause() || resource.is_some_and(|it| it.state == State::Starting))
 }
 
 /// Whether the cluster is about to start a failed service again. A cleanup would only disturb that.
@@ -88,38 +83,23 @@ pub(crate) fn of_check(check: &Problem, snapshot: &Snapshot) -> Remedy {
     let is_network = check.reason == (Reason::CheckFailed { since_ms: None })
         || snapshot.node(node).is_some_and(lacks_network);
     let repair = if let Some(hook) = results.find_map(|it| it.failed_hook.as_ref()) {
-        text!(
-            "repair the --on-gain command on {node}, then pcs resource refresh {hook}",
-            "repare el comando de --on-gain en {node} y después pcs resource refresh {hook}"
-        )
+        Advice::RepairHook { node: node.into(), hook: hook.into() }
     } else if let Some(address) = contested_address(check, snapshot) {
-        text!(
-            "remove {address} from the other host that answers for it; on a removed node, run pcs cluster destroy",
-            "quite {address} del otro equipo que responde por esa dirección; en un nodo eliminado, ejecute pcs cluster destroy"
-        )
+        Advice::RemoveAddress { address: address.into() }
     } else if is_network {
-        text!(
-            "check the network of {node}; relevo vip shows its faults",
-            "revise la red de {node}; relevo vip muestra sus fallos"
-        )
+        Advice::CheckNetwork { node: node.into() }
     } else if snapshot.health.primitives.get(id).is_some_and(|it| it.place.is_kept) {
-        text!(
-            "repair the check, or else the service on {node}",
-            "repare la comprobación, o si no el servicio en {node}"
-        )
+        Advice::RepairCheck { node: node.into() }
     } else {
-        text!("repair the service on {node}", "repare el servicio en {node}")
+        Advice::RepairService { node: node.into() }
     };
     if check.level != Level::Down {
-        return Remedy::Manual(repair);
+        return repair.into();
     }
 
     let is_pinned = snapshot.health.problems_of(id).any(|it| it.reason == Reason::Pinned);
     if is_pinned && snapshot.constraints.iter().any(|it| it.is_left_over && it.concerns(id)) {
-        return Remedy::Manual(text!(
-            "{repair}, or remove the manual move or ban: pcs resource clear {id}",
-            "{repair:#}, o elimine el move o ban: pcs resource clear {id}"
-        ));
+        return Remedy::from(Advice::OrClear { repair: Box::new(repair), id: id.into() });
     }
 
     let is_stuck = snapshot.health.primitives.get(id).is_some_and(|it| !it.is_changing);
@@ -128,10 +108,7 @@ pub(crate) fn of_check(check: &Problem, snapshot: &Snapshot) -> Remedy {
         && let Some(Node { name, .. }) = standby
         && snapshot.rolling_node.as_ref() != Some(name)
     {
-        return Remedy::Manual(text!(
-            "{repair}, or end the standby of {name}: relevo drain {name} --undo",
-            "{repair:#}, o saque {name} de standby: relevo drain {name} --undo"
-        ));
+        return Remedy::from(Advice::OrEndStandby { repair: Box::new(repair), name: name.into() });
     }
-    Remedy::Manual(repair)
+    repair.into()
 }

@@ -11,6 +11,7 @@ use event_log::{Entry, Event, one_line};
 use health::Facts;
 use health::incidents::{CURRENT_FILE, DIRECTORY, FACTS_FILE, TABLE_FILE};
 use serde::de::DeserializeOwned;
+use wording::Account;
 
 use crate::{Resource, Snapshot, log_files};
 
@@ -108,19 +109,19 @@ pub fn status_lines(snapshot: &Snapshot) -> Vec<String> {
     let (open, ended): (Vec<_>, Vec<_>) = snapshot.incidents.iter().partition(|incident| incident.is_open());
     let mut lines = Vec::new();
     for incident in open.iter().take(SHOWN_MAX) {
-        lines.push(format!("Open for {}: {}", age(incident.began_ms), incident.headline(now_ms)));
+        lines.push(format!("Open for {}: {}", age(incident.began_ms), Account(incident).headline(now_ms)));
         if let Some(errors) = incident.unresolved_failure().map(|failure| &failure.stderr) {
             let last = &errors[errors.len().saturating_sub(ERROR_LINES_MAX)..];
             lines.extend(last.iter().map(|line| format!("  > {}", one_line(line))));
         }
-        lines.extend(incident.next_steps().iter().map(|step| format!("  Next: {}", one_line(step))));
+        lines.extend(Account(incident).next_steps().iter().map(|step| format!("  Next: {}", one_line(step))));
         lines.push(format!("  Details: relevo incidents {}", incident.id));
     }
     if open.len() > SHOWN_MAX {
         lines.push(format!("More open incidents: {} (relevo incidents --open)", open.len() - SHOWN_MAX));
     }
     for incident in ended {
-        let (age, headline) = (age(incident.updated_ms), incident.headline(now_ms));
+        let (age, headline) = (age(incident.updated_ms), Account(incident).headline(now_ms));
         lines.push(format!("{age} ago: {headline} (relevo incidents {})", incident.id));
     }
     lines

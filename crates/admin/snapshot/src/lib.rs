@@ -19,7 +19,6 @@ pub mod live;
 pub mod log_files;
 mod missing_agents;
 mod nodes;
-mod observation;
 mod resources;
 pub mod ring_settings;
 mod risks;
@@ -29,12 +28,10 @@ mod stopped;
 pub mod units;
 mod virtual_ips;
 mod warnings;
-mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-pub use absences::{Absence, Doubt};
 use base::iso8601::Zone;
 pub use checks::{Check, CheckState};
 use cib_model::nvset::{self, NvSet, SetKind};
@@ -51,7 +48,6 @@ pub use health;
 pub use health::keys::{self, Code, Key, Scope, Silenced};
 use health::{Health, Trials};
 pub use nodes::{Link, Node, NodeKind, NodeState};
-pub use observation::Observation;
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
 pub use ring_settings::{DeviceTimeouts, RingSettings};
 use scheduler::{ClusterState, Schedule, Settings, schedule};
@@ -59,6 +55,7 @@ use serde::{Serialize, Serializer};
 use status::Protection;
 use status::protection::Verdict;
 pub use warnings::{configuration_errors, risky_devices};
+pub use wording::{Absence, Doubt, Observation};
 use xml::{Document, Element};
 
 /// The version of the JSON format.
@@ -111,6 +108,7 @@ pub struct Snapshot {
     /// Newest first.
     pub events: Vec<Event>,
     /// The open incidents, newest first, and then up to two recent ones.
+    #[serde(serialize_with = "incidents_json")]
     pub incidents: Vec<Incident>,
     /// The incidents cannot be read, so the list is empty.
     pub are_incidents_unknown: bool,
@@ -167,6 +165,10 @@ pub struct LastChange {
 fn protection_json<S: Serializer>(protection: &Option<Protection>, serializer: S) -> Result<S::Ok, S::Error> {
     let json = |Protection { verdict, remedy }: &Protection| serde_json::json!({"text": verdict.to_string(), "next": remedy.as_ref().map(ToString::to_string)});
     protection.as_ref().map(json).serialize(serializer)
+}
+
+fn incidents_json<S: Serializer>(incidents: &[Incident], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(incidents.iter().map(wording::Account))
 }
 
 fn keys_json<S: Serializer>(keys: &[Key], serializer: S) -> Result<S::Ok, S::Error> {

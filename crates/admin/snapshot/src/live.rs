@@ -134,7 +134,12 @@ pub fn health(cib: xml::Document, mut facts: health::Facts) -> Result<Health, sc
     let settings = scheduler::Settings { now_s: sys::clock::now_s(), zone, ..Default::default() };
     let schedule = scheduler::schedule(crate::secrets::masked(cib.into()), &settings)?;
     facts.fencing_gap = status::protection::fencing_gap(&schedule.state);
-    Ok(Health::of(&schedule, &facts))
+
+    let mut health = Health::of(&schedule, &facts);
+    for problems in [&mut health.problems, &mut health.accepted] {
+        *problems = problems.drain(..).map(wording::problem::with_detail).collect();
+    }
+    Ok(health)
 }
 
 /// The health for a schedule of the running cluster, with the blocks of its status.

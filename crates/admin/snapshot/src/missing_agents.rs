@@ -1,8 +1,9 @@
 //! Finds nodes that lack a resource's agent or its dependencies, which goes unnoticed until the resource has to fail over.
 
-use base::{OpStatus, Task, text};
+use base::{OpStatus, Task};
 use cib_model::status::Record;
 use status::Remedy;
+use wording::Summary;
 use xml::Element;
 
 use crate::{Code, Finding, Kind, Resource, Snapshot};
@@ -49,25 +50,16 @@ fn missing_agent(resource: &Resource, node: &str, failure: Record<'_>) -> Findin
         && failure.status() == Some(OpStatus::Done)
         && exit_reason.is_empty()
     {
-        let summary = text!(
-            "{id} failed to start on {node}: check its program and its configuration there",
-            "El inicio de {id} falló en {node}: revise allí su programa y su configuración"
-        );
+        let summary = Summary::NotInstalled { id: id.into(), node: node.into() };
         return Finding::notice(Code::AgentMissing, id, summary, Remedy::CleanUpResource(id.clone()));
     }
 
     let is_agent =
         exit_reason.is_empty() || exit_reason.contains("No such file") || exit_reason.contains(AGENTS);
     let summary = if is_agent {
-        text!(
-            "{agent}, required by {id}, is not installed on {node}",
-            "El agente {agent} de {id} no está instalado en {node}"
-        )
+        Summary::MissingAgent { id: id.into(), node: node.into(), agent: agent.into() }
     } else {
-        text!(
-            "{id} is missing a dependency on {node}: {exit_reason}",
-            "En {node} falta una dependencia de {id}: {exit_reason}"
-        )
+        Summary::MissingDependency { id: id.into(), node: node.into(), exit_reason: exit_reason.into() }
     };
 
     let package = PACKAGES.iter().find(|(prefix, _)| is_agent && agent.starts_with(prefix)).map(|it| it.1);

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use base::text;
 use health::{Failover, Trials};
 use simulate::why::ReasonKind;
 use simulate::why::reason::Failure;
 use status::Remedy;
+use wording::{Advice, Summary};
 use xml::{Document, Element};
 
 use crate::{
@@ -37,15 +37,9 @@ pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, trials: &Trials<'_>)
 }
 
 fn unchecked_failover() -> Finding {
-    let summary = text!(
-        "In a cluster of this size, the health does not tell whether the services can fail over",
-        "En un clúster de este tamaño, la salud no indica si los servicios pueden conmutar"
-    );
-    let remedy = text!(
-        "relevo failover-time tries the loss of each node",
-        "relevo failover-time simula la pérdida de cada nodo"
-    );
-    Finding::notice(Code::FailoverUnchecked, "", summary, Remedy::Manual(remedy))
+    let summary = Summary::FailoverUnchecked;
+    let remedy = Advice::TryFailovers;
+    Finding::notice(Code::FailoverUnchecked, "", summary, Remedy::from(remedy))
 }
 
 /// Gives the scheduler's reason for each single resource that, as the health predicts, could not fail over.
@@ -118,11 +112,7 @@ fn failover_risks(
         }
         for (root, resources) in causes {
             let (cause, remedy) = root.clone();
-            let names = resources.join(", ");
-            let summary = text!(
-                "If {node} fails, {names} cannot fail over",
-                "Si falla {node}, no será posible ejecutar {names} en otro nodo"
-            );
+            let summary = Summary::NoSurvivor { node: node.into(), ids: resources.clone() };
             let finding = Finding::notice(Code::NoSurvivor, &resources[0], summary, remedy);
             found.push(Finding { cause: Some(cause), resources, ..finding });
         }
@@ -185,11 +175,7 @@ fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Finding> {
             interval: is_recurring.then_some(interval),
             timeout_s: (took_ms * 3).div_ceil(1_000),
         };
-        let [took, timeout] = [took_ms, limit_ms].map(event_log::seconds);
-        let summary = text!(
-            "{name} of {id} took {took}, close to its timeout of {timeout}",
-            "La operación {name} de {id} tardó {took}, cerca de su timeout de {timeout}"
-        );
+        let summary = Summary::ShortTimeout { id: id.into(), name, took_ms, limit_ms };
         Finding::notice(Code::ShortTimeout, id, summary, remedy)
     };
     found.into_iter().map(tell).collect()

@@ -1,8 +1,8 @@
 //! The finding about a rolling run that has not finished.
 
-use base::text;
 use status::Remedy;
 use status::rolling::{Progress, progress};
+use wording::Summary;
 use xml::Document;
 
 use crate::{Code, Finding, Observation};
@@ -12,18 +12,12 @@ pub(crate) fn finding(cib: &Document) -> Option<Finding> {
     let node = pending.first().map_or("", String::as_str);
 
     let summary = match (node, &failure) {
-        ("", _) => {
-            text!("A rolling run has not finished", "Hay una ejecución de relevo rolling sin terminar")
-        }
-        (_, Some(_)) => {
-            text!("A rolling run has stopped at {node}", "relevo rolling se ha detenido en {node}")
-        }
-        (_, None) => text!(
-            "A rolling run has reached {node}, and has not finished",
-            "relevo rolling ha llegado a {node} y no ha terminado"
-        ),
+        ("", _) => Summary::RollingUnfinished,
+        (_, Some(_)) => Summary::RollingStopped { node: node.into() },
+        (_, None) => Summary::RollingReached { node: node.into() },
     };
-    let cause = failure.map(|words| Observation::Detail { node: None, words: event_log::one_line(&words) });
+    let cause =
+        failure.map(|words| Observation::Detail { node: None, words: event_log::one_line(&words).into() });
     Some(Finding { cause, ..Finding::notice(Code::Rolling, node, summary, Remedy::ShowRolling) })
 }
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use base::text;
 use cib_model::vip::{self, CheckResult, Level};
 use scheduler::Schedule;
 use simulate::why::{Reason, ReasonKind, Roots};
 use status::Remedy;
+use wording::Summary;
 use xml::Document;
 
 use crate::diagnosis::Root;
@@ -50,8 +50,7 @@ pub(crate) fn all(snapshot: &Snapshot, schedule: &Schedule) -> Stopped {
 
         // A remedy for only one of several resources would mislead.
         let fixes_all = |it: &Remedy| own.len() == 1 || own.iter().all(|id| it.resource() != Some(id));
-        let names = own.join(", ");
-        let summary = text!("{names} cannot run", "no es posible ejecutar {names}");
+        let summary = Summary::Stopped(own.clone());
         let finding = Finding {
             cause: Some(Observation::Scheduler(root.kind.clone())),
             resources: [&own[..], &dependents].concat(),

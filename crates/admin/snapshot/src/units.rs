@@ -1,8 +1,8 @@
 //! The system services that are resources, and that this host also starts at boot.
 
-use base::text;
 use cib_model::resource::{AgentName, Kind, Resource};
 use status::Remedy;
+use wording::Summary;
 use xml::Document;
 
 use crate::{Code, Finding};
@@ -64,10 +64,8 @@ fn are_enabled(units: &[&str]) -> Vec<bool> {
 impl EnabledUnit {
     pub fn finding(&self) -> Finding {
         let EnabledUnit { resource, unit, node } = self;
-        let summary = text!(
-            "The unit {unit} is enabled on {node}, so a boot or a package update starts a second copy of {resource}",
-            "La unidad {unit} está habilitada en {node}, así que un arranque o una actualización inicia otra copia de {resource}"
-        );
+        let summary =
+            Summary::EnabledUnit { resource: resource.into(), node: node.into(), unit: unit.into() };
         Finding::notice(Code::EnabledUnit, resource, summary, Remedy::DisableUnit(unit.clone()))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use base::{Role, Text, text};
+use base::{Role, text};
 use cib_model::find;
 use cib_model::nvset::{self, NvPair, SetKind};
 use health::Reason;
@@ -14,6 +14,7 @@ use status::fencing::Known;
 use status::fencing_delay::FencingDelay;
 use status::protection::{PendingFencing, Verdict};
 use status::{Notice, Remedy};
+use wording::{Advice, Summary};
 use xml::Document;
 
 use crate::{
@@ -31,23 +32,12 @@ const NOTIFICATION_AGE_MAX_S: i64 = 86_400;
 pub(crate) fn quorum(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
     let mut found = Vec::new();
     if snapshot.lacks_quorum() && snapshot.votes.is_some_and(|votes| votes.waits_for_all) {
-        let summary = text!(
-            "This node starts no resources until all nodes have joined at least once (wait_for_all). The others may be running them",
-            "Este nodo no inicia recursos hasta que todos los nodos se hayan unido una vez (wait_for_all). Puede que los demás los ejecuten"
-        );
-        let remedy = Remedy::Manual(text!(
-            "run relevo status on the other nodes; if they are running, check the network, the firewall (UDP port 5405) and \
-             corosync-cfgtool -s",
-            "ejecute relevo status en los demás nodos; si están en marcha, revise la red, el cortafuegos (puerto UDP 5405) y \
-             corosync-cfgtool -s"
-        ));
+        let summary = Summary::WaitsForAll;
+        let remedy = Remedy::from(Advice::AskOtherNodes);
         let finding = Finding::serious(Code::NoQuorum, "", summary, remedy);
         found.push(Finding { last_resort: Some(Remedy::UnblockQuorum), ..finding });
     } else if snapshot.lacks_quorum() {
-        let summary = text!(
-            "This partition has no quorum: resources that require quorum cannot run",
-            "Esta partición no tiene quórum: los recursos que lo requieren están detenidos"
-        );
+        let summary = Summary::NoQuorum;
         let remedy = absences::restore_votes(snapshot).unwrap_or(Remedy::FindMissingNodes);
         found.push(Finding::serious(Code::NoQuorum, "", summary, remedy));
     }
@@ -55,10 +45,7 @@ pub(crate) fn quorum(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
     if outside.ring.is_some_and(|ring| ring.device.is_some())
         && snapshot.votes.is_some_and(|it| !it.has_device_vote)
     {
-        let summary = text!(
-            "The quorum device is not voting for this node",
-            "El dispositivo de quórum no vota por este nodo"
-        );
+        let summary = Summary::SilentQuorumDevice;
         found.push(Finding::notice(Code::QuorumDevice, "", summary, Remedy::ShowQuorumDevice));
     }
     found
@@ -76,7 +63,15 @@ pub(crate) fn fencing(snapshot: &Snapshot, cluster: &ClusterState, history: &Kno
         && !matches!(&protection.verdict, Verdict::Failing { node, .. } if found.iter().any(|it| it.subject == *node))
     {
         let new = if snapshot.is_fencing_off { Finding::notice } else { Finding::serious };
-        found.insert(0, new(Code::Protection, "", protection.verdict.describe(), protection.remedy.clone()));
+        found.insert(
+            0,
+            new(
+                Code::Protection,
+                "",
+                Summary::Quoted(protection.verdict.describe()),
+                protection.remedy.clone(),
+            ),
+        );
     }
     found
 }
@@ -98,7 +93,11 @@ fn pending_fencing(snapshot: &Snapshot, pending: PendingFencing) -> Finding {
         None => Observation::FencingProgress { progress, is_withheld: remedy.is_some() },
     };
     let remedy = remedy.or(last_resort.is_some().then_some(safe_step));
-    Finding { cause: Some(cause), last_resort, ..Finding::serious(Code::Fencing, &node, summary, remedy) }
+    Finding {
+        cause: Some(cause),
+        last_resort,
+        ..Finding::serious(Code::Fencing, &node, Summary::Quoted(summary), remedy)
+    }
 }
 
 /// The fence devices with discouraged options.
@@ -106,8 +105,9 @@ pub fn risky_devices(cib: &Document) -> Vec<Finding> {
     let mut found = Vec::new();
     for device in find::all(cib).into_iter().filter(|resource| find::is_stonith(*resource)) {
         let [id, agent] = ["id", "type"].map(|name| device.attr(name).unwrap_or_default());
-        let finding =
-            |code: Code| Finding::notice(code, id, code.about(), Remedy::ShowFenceDevice(id.into()));
+        let finding = |code: Code| {
+            Finding::notice(code, id, Summary::Quoted(code.about()), Remedy::ShowFenceDevice(id.into()))
+        };
 
         // Check all sets, because a rule may select a different one on each node.
         let pairs = || nvset::own_pairs(device, SetKind::Instance).filter_map(NvPair::entry);
@@ -128,10 +128,7 @@ pub(crate) fn fence_race(cluster: &ClusterState, ring: &RingSettings) -> Option<
     }
 
     let remedy = Remedy::DelayFencing(Box::new(FencingDelay::missing(cluster, None)?));
-    let summary = text!(
-        "No fencing delay is configured, so both nodes may be fenced if they lose contact with each other",
-        "No hay retardo de fencing: si los dos nodos pierden el contacto, ambos pueden recibir fencing"
-    );
+    let summary = Summary::FenceRace;
     Some(Finding::notice(Code::FenceRace, "", summary, remedy))
 }
 
@@ -142,32 +139,23 @@ pub(crate) fn management(snapshot: &Snapshot, cluster: &ClusterState) -> Vec<Fin
 
     let switch_off = |name| Remedy::SetProperty { name, value: false };
     if snapshot.is_maintenance {
-        let summary = text!(
-            "Maintenance mode is enabled: the cluster does not start, stop or monitor resources",
-            "Modo de mantenimiento: el clúster no inicia, detiene ni monitoriza recursos"
-        );
+        let summary = Summary::MaintenanceMode;
         found.push(Finding::notice(Code::MaintenanceMode, "", summary, switch_off("maintenance-mode")));
     }
     if cluster.config.options.stop_all_resources {
-        let summary = text!(
-            "All resources are kept stopped (stop-all-resources)",
-            "Todos los recursos están detenidos por la propiedad stop-all-resources"
-        );
+        let summary = Summary::StopAllResources;
         found.push(Finding::serious(Code::StopAllResources, "", summary, switch_off("stop-all-resources")));
     }
 
     // The DC's explanation includes the next step.
     if let Some(explanation) = cluster.config.dc.and_then(|dc| cluster.node_state(dc).attribute(HELD_ACTION))
     {
-        let summary = text!("{explanation}", "El DC retiene una acción: {explanation}");
+        let summary = Summary::HeldAction { explanation: explanation.into() };
         found.push(Finding::serious(Code::HeldAction, "", summary, None));
     }
 
     for (Resource { id, .. }, _) in snapshot.primitives().iter().filter(|it| it.0.state == State::Blocked) {
-        let summary = text!(
-            "{id} is blocked after a failure: the cluster will not recover it",
-            "{id} está bloqueado tras un fallo: el clúster no lo recuperará"
-        );
+        let summary = Summary::Blocked { id: id.into() };
         found.push(Finding::serious(Code::Blocked, id, summary, Remedy::CleanUpResource(id.clone())));
     }
     found
@@ -185,10 +173,7 @@ fn unmanaged(resources: &[Resource], found: &mut Vec<Finding>) {
     for resource in resources {
         if is_unmanaged(resource) {
             let id = &resource.id;
-            let summary = text!(
-                "{id} is not managed: the cluster will not recover it",
-                "{id} no está gestionado: el clúster no lo recuperará"
-            );
+            let summary = Summary::Unmanaged { id: id.into() };
             found.push(Finding::notice(Code::Unmanaged, id, summary, Remedy::ManageResource(id.clone())));
         } else {
             unmanaged(&resource.members, found);
@@ -202,20 +187,11 @@ pub(crate) fn left_overs(snapshot: &Snapshot) -> Vec<Finding> {
     for constraint in snapshot.constraints.iter().filter(|constraint| constraint.is_left_over) {
         let Kind::Location { resource, node, .. } = &constraint.kind else { continue };
         let id = &resource.id;
-        let node = node.as_ref().map_or(text!("its node", "su nodo"), Text::from);
+        let node = node.clone();
         let summary = match (constraint.is_against(), Role::parse(&resource.word)) {
-            (true, Some(Role::Promoted)) => text!(
-                "{id} cannot be promoted on {node} because of a constraint from a manual move or ban",
-                "Una restricción creada por un move o ban impide promover {id} en {node:#}"
-            ),
-            (true, _) => text!(
-                "{id} is banned from {node} by a constraint from a manual move or ban",
-                "Una restricción creada por un move o ban excluye {id} de {node:#}"
-            ),
-            (false, _) => text!(
-                "{id} is pinned to {node} by a constraint from a manual move",
-                "Una restricción creada por un move mantiene {id} en {node:#}"
-            ),
+            (true, Some(Role::Promoted)) => Summary::BannedFromPromotion { id: id.into(), node },
+            (true, _) => Summary::Banned { id: id.into(), node },
+            (false, _) => Summary::Pinned { id: id.into(), node },
         };
         found.push(Finding::notice(Code::LeftOver, id, summary, Remedy::ClearResource(id.clone())));
     }
@@ -229,20 +205,12 @@ pub(crate) fn hosts(snapshot: &Snapshot, cluster: &ClusterState) -> Vec<Finding>
         let node = &*node.name;
         let ahead_s = state.attribute(base::CLOCK_ATTRIBUTE).and_then(|text| text.parse::<i64>().ok());
         if let (Some(ahead_s), Some(dc)) = (ahead_s, &snapshot.dc) {
-            let seconds = ahead_s.unsigned_abs();
-            let way = if ahead_s > 0 { text!("ahead of", "adelantado") } else { text!("behind", "atrasado") };
-            let summary = text!(
-                "The clock on {node} is {seconds} s {way} the clock on the DC, {dc}, which is used for rules and failure timeouts",
-                "El reloj de {node} va {seconds} s {way:#} respecto al de {dc}, que rige las reglas y la caducidad de los fallos"
-            );
+            let summary = Summary::Clock { node: node.into(), dc: dc.into(), ahead_s };
             found.push(Finding::notice(Code::Clocks, node, summary, Remedy::SynchronizeClocks));
         }
 
         for name in state.attribute(base::INTERFACES_DOWN_ATTRIBUTE).unwrap_or_default().split_whitespace() {
-            let summary = text!(
-                "A virtual IP is on {name} of {node}, which is down: repair the link, or move the address",
-                "Hay una IP virtual en la interfaz {name} de {node}, que está caída: repare el enlace o mueva la dirección"
-            );
+            let summary = Summary::InterfaceDown { node: node.into(), name: name.into() };
             found.push(Finding::serious(Code::InterfaceDown, node, summary, None));
         }
 
@@ -250,10 +218,7 @@ pub(crate) fn hosts(snapshot: &Snapshot, cluster: &ClusterState) -> Vec<Finding>
             // The name becomes part of a command that the user will paste into a shell.
             let is_plain = file.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@:".contains(c));
             let remedy = is_plain.then(|| Remedy::KeepVirtualIps { network_file: file.into() });
-            let summary = text!(
-                "systemd-networkd on {node} removes virtual IPs whenever it reconfigures their interface",
-                "En {node}, systemd-networkd elimina las IP virtuales cada vez que reconfigura la interfaz"
-            );
+            let summary = Summary::Networkd { node: node.into() };
             found.push(Finding::notice(Code::Network, node, summary, remedy));
         }
     }
@@ -262,18 +227,8 @@ pub(crate) fn hosts(snapshot: &Snapshot, cluster: &ClusterState) -> Vec<Finding>
 
 fn rejected_cib(RejectedCib { file, fallback }: &RejectedCib) -> Finding {
     let summary = match fallback {
-        Some(fallback) => text!(
-            "This node started from an earlier version of the configuration, because its cib.xml was missing, damaged or \
-             edited by hand; to view the difference: diff {fallback} {file}; check the configuration, then delete {file}",
-            "Este nodo arrancó con una versión anterior de la configuración, porque su cib.xml faltaba, estaba dañado o se \
-             editó a mano; para ver la diferencia: diff {fallback} {file}; revise la configuración y borre {file}"
-        ),
-        None => text!(
-            "This node started with an empty configuration, because neither its cib.xml nor an earlier version was \
-             usable; check the configuration, then delete {file}",
-            "Este nodo arrancó con una configuración vacía, porque no pudo usar su cib.xml ni una versión anterior; \
-             revise la configuración y borre {file}"
-        ),
+        Some(fallback) => Summary::EarlierCib { file: file.into(), fallback: fallback.into() },
+        None => Summary::EmptyCib { file: file.into() },
     };
     Finding::notice(Code::LostChanges, file, summary, None)
 }
@@ -282,12 +237,11 @@ fn rejected_cib(RejectedCib { file, fallback }: &RejectedCib) -> Finding {
 pub(crate) fn local(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
     let mut found = Vec::new();
     for LostChanges { file, show_command, apply_command } in &outside.lost_changes {
-        let summary = text!(
-            "Configuration changes made while the nodes were apart were discarded, superseded by another \
-             node's CIB; to view them: {show_command}; to apply them again: {apply_command}; then delete {file}",
-            "La CIB de otro nodo ha descartado cambios de configuración hechos con los nodos separados; para \
-             verlos: {show_command}; para aplicarlos de nuevo: {apply_command}; después, borre {file}"
-        );
+        let summary = Summary::LostChanges {
+            file: file.into(),
+            show_command: show_command.into(),
+            apply_command: apply_command.into(),
+        };
         found.push(Finding::notice(Code::LostChanges, file, summary, None));
     }
     found.extend(outside.rejected_cib.as_ref().map(rejected_cib));
@@ -295,12 +249,8 @@ pub(crate) fn local(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
     // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
     let has_database = snapshot.resources.iter().any(|it| it.collection == Collection::Promotable);
     if let Some(node) = outside.stays_off.as_ref().filter(|_| !has_database) {
-        let summary = text!(
-            "Cluster services are not enabled at boot on {node}",
-            "Los servicios del clúster no están habilitados en el arranque de {node}"
-        );
-        let enable_unit = || Remedy::Manual(text!("systemctl enable relevo", "systemctl enable relevo"));
-        let remedy = if snapshot.follows_file { enable_unit() } else { Remedy::EnableAtBoot };
+        let summary = Summary::StaysOff { node: node.into() };
+        let remedy = if snapshot.follows_file { Advice::EnableUnit.into() } else { Remedy::EnableAtBoot };
         found.push(Finding::notice(Code::Boot, node, summary, remedy));
     }
 
@@ -309,10 +259,7 @@ pub(crate) fn local(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
             && let Some(reason) = &attempt.failure
             && outside.now_s - at_ms / 1_000 < NOTIFICATION_AGE_MAX_S
         {
-            let summary = text!(
-                "The last notification to {id} could not be sent: {reason}",
-                "No se pudo enviar la última notificación a {id}: {reason}"
-            );
+            let summary = Summary::NotificationFailed { id: id.into(), reason: reason.into() };
             found.push(Finding::notice(
                 Code::Notification,
                 "",
@@ -321,10 +268,7 @@ pub(crate) fn local(snapshot: &Snapshot, outside: &Outside) -> Vec<Finding> {
             ));
         }
         if snapshot.rate_limited_targets.contains(id) {
-            let summary = text!(
-                "The rate limit of {id} is holding back a message, so its last one may be out of date",
-                "El límite de frecuencia de {id} retiene un mensaje, así que el último puede estar desfasado"
-            );
+            let summary = Summary::RateLimited { id: id.into() };
             found.push(Finding::notice(Code::Notification, "", summary, None));
         }
     }
@@ -342,11 +286,8 @@ pub(crate) fn unknown(outside: &Outside) -> impl Iterator<Item = Finding> {
     }
 
     unread.into_iter().map(|fact| {
-        let summary = text!(
-            "Unknown, because it cannot be read: {fact}",
-            "Se desconoce, porque no se puede leer: {fact:#}"
-        );
-        let remedy = Remedy::Manual(text!("run relevo doctor as root", "ejecute relevo doctor como root"));
+        let summary = Summary::Unread { fact };
+        let remedy = Remedy::from(Advice::RunDoctor);
         Finding {
             severity: Severity::Unknown,
             is_warning: false,
@@ -367,7 +308,12 @@ pub fn configuration_errors(
             && message.topic == scheduler::Topic::General
             && seen.insert(&message.text)
         {
-            found.push(Finding::notice(Code::Configuration, "", Text::from(&message.text), Remedy::Verify));
+            found.push(Finding::notice(
+                Code::Configuration,
+                "",
+                Summary::Quoted((&message.text).into()),
+                Remedy::Verify,
+            ));
         }
     }
     found
@@ -390,7 +336,8 @@ pub(crate) fn displaced(decision: &Schedule) -> Vec<Finding> {
             ) => return None,
             _ => Severity::Notice,
         };
-        let finding = Finding::notice(Code::Displaced, &one.resource, one.summary(), one.remedy);
+        let finding =
+            Finding::notice(Code::Displaced, &one.resource, Summary::Quoted(one.summary()), one.remedy);
         Some(Finding { severity, cause: Some(Observation::Scheduler(one.reason)), ..finding })
     });
     all.take(DISPLACED_MAX).collect()

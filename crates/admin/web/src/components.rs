@@ -6,6 +6,7 @@ use maud::{Html, html};
 use snapshot::history::Severity;
 use snapshot::{Check, CheckState, Place, Resource};
 use status::Remedy;
+use wording::Describe;
 
 use crate::actions::{Action, Field};
 use crate::language::say;
@@ -34,7 +35,7 @@ pub fn state_of(l: Language, resource: &Resource) -> Html {
 
 pub fn problem(l: Language, problem: &snapshot::health::Problem) -> Html {
     let (tone, level) = phrases::health(l, problem.level);
-    html! { div { (pill(tone, level)) " " (problem.text(l)) } }
+    html! { div { (pill(tone, level)) " " (problem.describe().text(l)) } }
 }
 
 /// The checks of virtual IPs on a node, with their results.

@@ -1,6 +1,6 @@
-//! The blocks of the status, in the form in which incidents store them and every text display prints them.
+//! The blocks of the status, in the form in which incidents store them.
 //!
-//! The crate `snapshot` makes the diagnosis and has its words. Nothing here or later regroups, compares or rewords them.
+//! The crate `snapshot` makes them. To the cores, their texts are opaque: only the flags and the marks decide anything.
 
 use std::collections::BTreeSet;
 
@@ -9,12 +9,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::health::{Level, Origin, Problem, Reason};
 use crate::incident::Trigger;
-use crate::one_line;
-
-/// The most causes and errors of an agent that a block shows, and the most causes in its one-line form.
-pub const CAUSES_MAX: usize = 5;
-const ERRORS_MAX: usize = 3;
-const INLINE_MAX: usize = 3;
 
 /// What is wrong with one service, group, chain of dependents or node, why, and what to do.
 ///
@@ -24,6 +18,9 @@ const INLINE_MAX: usize = 3;
 pub struct Block {
     #[serde(with = "StoredText")]
     pub title: Text,
+    /// The problem from which `wording` makes the title and the cause; see [`Block::of_problem`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undiagnosed: Option<Problem>,
     /// A service is down, may be down, or cannot be recovered.
     pub is_urgent: bool,
     /// The title says no more than which services do not work.
@@ -72,71 +69,25 @@ pub struct Step {
     pub note: Option<String>,
 }
 
-/// A line of a block below its title. A display chooses only its colour and where it breaks.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
-    pub label: &'static str,
-    pub form: Form,
-    pub text: String,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
-    Prose,
-    AgentError,
-    Command,
-    /// Prose that may contain commands.
-    Advice,
-}
-
 /// A short id for the typed parts that identify an observation or a step.
 #[must_use]
 pub fn mark(parts: &impl Serialize) -> String {
     crate::short_id(&serde_json::json!(parts).to_string())
 }
 
-impl Step {
-    #[must_use]
-    pub fn line(&self) -> String {
-        match &self.note {
-            Some(note) => format!("{}   ({note})", self.text),
-            None => self.text.clone(),
-        }
-    }
-
-    #[must_use]
-    pub fn lines(&self, label: &'static str) -> Vec<Line> {
-        let form = if self.is_command { Form::Command } else { Form::Advice };
-        let mut lines = vec![Line { label, form, text: self.text.clone() }];
-        if let Some(note) = &self.note {
-            lines.push(Line { label: "         ", form: Form::Advice, text: format!("({note})") });
-        }
-        lines
-    }
-}
-
 impl Block {
-    /// For a problem that comes without a diagnosis, as in a row that the previous release has stored.
+    /// For a problem that comes without a diagnosis, as in a row that the previous release has stored. It has no words yet.
     #[must_use]
     pub fn of_problem(problem: &Problem) -> Block {
-        let words = problem.detail.as_deref().map(one_line);
-        let text = problem.explanation.clone().or(words.clone());
         let step = problem.remedy.clone().map(|text| Step { text, ..Step::default() });
-
         let mut block = Block {
-            title: problem.summary(),
+            undiagnosed: Some(problem.clone()),
             is_outage: matches!(problem.reason, Reason::NotRunning | Reason::NoPrimary | Reason::Unconfirmed),
-            causes: Vec::from_iter(text.map(|text| Cause { text, node: problem.node.clone(), words })),
             steps: Vec::from_iter(step),
             ..Block::default()
         };
         block.add_problems(&[problem]);
         block
-    }
-
-    /// One problem without its root cause, which may be that of other problems.
-    pub(crate) fn of_own_words(problem: &Problem) -> Block {
-        Block::of_problem(&Problem { explanation: None, ..problem.clone() })
     }
 
     /// Takes all of its problems, after its steps are known.
@@ -167,38 +118,6 @@ impl Block {
         self.marks.extend(self.steps.iter().map(mark));
     }
 
-    /// The lines below the title.
-    #[must_use]
-    pub fn lines(&self) -> Vec<Line> {
-        let prose = |label, text| Line { label, form: Form::Prose, text };
-        let mut lines = Vec::from_iter(self.causes.iter().map(|it| prose("Cause:   ", it.text.clone())));
-        if self.omitted_causes > 0 {
-            lines.push(prose("Cause:   ", format!("{} more: relevo doctor", self.omitted_causes)));
-        }
-        lines.extend(error_lines(&self.errors));
-        lines.extend(self.change.iter().map(|it| prose("Preceded by: ", it.to_string())));
-
-        lines.extend(self.steps.iter().flat_map(|it| it.lines("Next:    ")));
-        lines.extend(self.last_resort.iter().flat_map(|it| it.lines("Or:      ")));
-        lines
-    }
-
-    /// The title and the first causes in one line.
-    #[must_use]
-    pub fn summary(&self) -> String {
-        let causes = Vec::from_iter(self.causes.iter().take(INLINE_MAX).map(|it| it.text.as_str()));
-        if causes.is_empty() {
-            self.title.english.clone()
-        } else {
-            format!("{} ({})", self.title, causes.join("; "))
-        }
-    }
-
-    /// Whether the title names a fault, and not only the services that are down or moving.
-    pub(crate) fn has_fault_as_title(&self) -> bool {
-        !self.is_outage && !self.is_changing
-    }
-
     /// All texts that may quote an agent, and may therefore contain secrets.
     pub fn texts_mut(&mut self) -> Vec<&mut String> {
         let mut texts = vec![&mut self.title.english, &mut self.title.spanish];
@@ -210,10 +129,4 @@ impl Block {
         texts.extend(self.steps.iter_mut().map(|it| &mut it.text));
         texts
     }
-}
-
-/// The last of an agent's errors.
-pub fn error_lines(errors: &[String]) -> impl Iterator<Item = Line> {
-    let last = errors.iter().skip(errors.len().saturating_sub(ERRORS_MAX));
-    last.map(|text| Line { label: "       > ", form: Form::AgentError, text: text.clone() })
 }

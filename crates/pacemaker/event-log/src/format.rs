@@ -1,8 +1,9 @@
 //! Formats entries as English sentences.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
-use base::FenceAction;
+use base::{FenceAction, text};
 
 use crate::decision::Verb;
 use crate::incident::FenceCause;
@@ -381,6 +382,23 @@ impl Formatter {
     }
 }
 
+impl fmt::Display for FenceCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = match self {
+            FenceCause::Scheduler { reason } => text!("reason: {reason}", "motivo: {reason}"),
+            FenceCause::Request { client, origin, user: Some(user) } => text!(
+                "on behalf of user {user} on {origin}, client {client}",
+                "a petición del usuario {user} en {origin}, cliente {client}"
+            ),
+            FenceCause::Request { client, origin, user: None } => {
+                text!("on behalf of {client} on {origin}", "a petición de {client} en {origin}")
+            }
+            FenceCause::Unknown => text!("reason not recorded", "motivo no registrado"),
+        };
+        text.fmt(f)
+    }
+}
+
 /// Escapes control characters. A line break in a value or an exit reason would look like another entry.
 #[must_use]
 pub fn one_line(text: &str) -> String {
@@ -388,7 +406,8 @@ pub fn one_line(text: &str) -> String {
     if text.contains(char::is_control) { text.chars().map(shown).collect() } else { text.to_string() }
 }
 
-pub(crate) fn attribute_change(node: &str, name: &str, from: Option<&str>, to: Option<&str>) -> String {
+#[must_use]
+pub fn attribute_change(node: &str, name: &str, from: Option<&str>, to: Option<&str>) -> String {
     let change = match (from, to) {
         (Some(from), Some(to)) => format!("changed from {from} to {to}"),
         (None, Some(to)) => format!("was set to {to}"),

@@ -29,7 +29,7 @@ pub use active::{Active, active_on};
 pub use attributes::Attributes;
 pub use change::{Change, ChangeAction, ChangedElement};
 pub use changes::{changes, changes_hiding, target_roles};
-pub use format::{Effect, Formatter, one_line, seconds};
+pub use format::{Effect, Formatter, attribute_change, one_line, seconds};
 pub use mask::Mask;
 pub use observer::Observer;
 

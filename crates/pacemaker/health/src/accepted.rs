@@ -81,7 +81,7 @@ pub(crate) fn acceptances(
     let Some(Key { code, .. }) = key(problem) else { return Vec::new() };
     let is_risk = match problem.reason {
         Reason::Unfenceable => facts.fencing_gap.is_some(),
-        Reason::LastVote => problem.origin == Origin::Fault && problem.detail.is_none(),
+        Reason::LastVote => problem.origin == Origin::Fault && !problem.has_cause(),
         Reason::NoFailover => problem.origin == Origin::Fault && problem.node.is_none(),
         _ => false,
     };

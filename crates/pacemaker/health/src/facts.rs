@@ -9,7 +9,7 @@ use event_log::{Entry, Event};
 use serde::{Deserialize, Serialize};
 
 use crate::fencings::{Fencings, NodeFencing};
-use crate::{Health, Level, Problem, Reason};
+use crate::{Circumstance, Health, Level, Problem, Reason};
 
 /// A resource is flapping after this many failures, until it has had none for [`STABLE_MS`].
 const FLAPPING_FAILURES: usize = 3;
@@ -59,7 +59,7 @@ struct CheckSeries {
 pub(crate) struct Repeats {
     pub count: usize,
     /// Describes the last failure.
-    pub detail: Option<String>,
+    pub circumstance: Option<Circumstance>,
 }
 
 /// The failed monitors since a resource last stayed up for a whole interval.
@@ -406,9 +406,9 @@ impl Facts {
 
     pub(crate) fn flapping_monitor(&self, resource: &str) -> Option<Repeats> {
         let series = self.failures.get(resource).filter(|it| it.count >= FLAPPING_FAILURES)?;
-        let describe =
-            |(node, reason): &(String, String)| format!("its monitor last failed on {node}: {reason}");
-        Some(Repeats { count: series.count, detail: series.last_failure.as_ref().map(describe) })
+        let last = series.last_failure.clone();
+        let circumstance = last.map(|(node, words)| Circumstance::MonitorKeepsFailing { node, words });
+        Some(Repeats { count: series.count, circumstance })
     }
 
     pub(crate) fn flapping_check(&self, address: &str) -> Option<Repeats> {
@@ -416,8 +416,8 @@ impl Facts {
             self.check_failures.get(address)?.iter().filter(|(_, it)| it.count >= FLAPPING_FAILURES);
         let (node, series) = flapping.max_by_key(|(_, it)| it.last_ms)?;
 
-        let mut detail = format!("its check has repeatedly failed on {node}");
-        detail.extend(series.reason.as_ref().map(|reason| format!(": {reason}")));
-        Some(Repeats { count: series.count, detail: Some(detail) })
+        let circumstance =
+            Circumstance::CheckKeepsFailing { node: node.clone(), words: series.reason.clone() };
+        Some(Repeats { count: series.count, circumstance: Some(circumstance) })
     }
 }

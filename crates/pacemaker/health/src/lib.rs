@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::Task;
 use cib_model::vip::{self, Part};
 use event_log::diagnosis::Block;
-pub use event_log::health::{Level, Origin, Problem, Reason};
+pub use event_log::health::{Circumstance, Level, Origin, Problem, Reason};
 use event_log::incident::Place;
 pub use event_log::incident::Verdict;
 pub use facts::{Facts, FailedStop, Votes};
@@ -36,9 +36,6 @@ use scheduler::config::{QuorumPolicy, Requires};
 use scheduler::{ClusterState, Role, Schedule};
 use serde::Serialize;
 pub use trials::{Trial, Trials};
-
-/// The most blocks that a summary names.
-const NAMED_MAX: usize = 3;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Health {
@@ -179,7 +176,7 @@ impl Health {
                 Reverse(it.level),
                 it.origin != Origin::Fault,
                 it.resource.is_some(),
-                it.detail.is_none(),
+                !it.has_cause(),
             )
         });
     }
@@ -229,7 +226,10 @@ impl Health {
             for address in self.relations.addresses_of(clone).filter(|it| runs_on(it, node)) {
                 let unserved = Problem {
                     resource: Some(address.clone()),
-                    detail: Some(format!("{clone} has failed on {node}")),
+                    circumstance: Some(Circumstance::InstanceFailed {
+                        clone: clone.clone(),
+                        node: node.clone(),
+                    }),
                     ..Problem::new(Level::Down, Reason::NotRunning).on(node)
                 };
                 found.insert(address.clone(), unserved);
@@ -268,9 +268,11 @@ impl Health {
                 continue;
             }
 
-            let task = String::from(operation.task.clone());
-            let node = state.node_name(operation.node);
-            problem.detail = Some(format!("{task} of {resource} in progress on {node}"));
+            problem.circumstance = Some(Circumstance::InProgress {
+                operation: operation.task.clone().into(),
+                resource: resource.to_string(),
+                node: state.node_name(operation.node).into(),
+            });
         }
     }
 
@@ -300,30 +302,6 @@ impl Health {
     #[must_use]
     pub fn has_unknown_failover(&self) -> bool {
         self.primitives.values().any(|it| it.failover == Failover::Unknown)
-    }
-
-    /// The blocks that show the selected problems, the most severe first.
-    pub fn blocks_of(&self, is_selected: impl Fn(&Problem) -> bool) -> Vec<Block> {
-        let Some(diagnosis) = &self.diagnosis else {
-            return self.problems.iter().filter(|it| is_selected(it)).map(Block::of_problem).collect();
-        };
-        let selected = diagnosis.iter().filter(|it| it.problems.iter().any(&is_selected));
-        selected.map(|it| it.block.clone()).collect()
-    }
-
-    /// The level and the most severe blocks in one line.
-    #[must_use]
-    pub fn summary(&self) -> String {
-        let level = self.level.name();
-        let blocks = self.blocks_of(|_| true);
-        let named: Vec<String> = blocks.iter().take(NAMED_MAX).map(Block::summary).collect();
-        match blocks.len() {
-            0 if self.has_unknown_failover() => format!("{level} (failover is not checked at this size)"),
-            0 if !self.accepted.is_empty() => format!("{level} (silenced problems: {})", self.accepted.len()),
-            0 => level.into(),
-            1..=NAMED_MAX => format!("{level}: {}", named.join("; ")),
-            count => format!("{level}: {}; and {} more", named.join("; "), count - NAMED_MAX),
-        }
     }
 }
 

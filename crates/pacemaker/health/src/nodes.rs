@@ -6,7 +6,8 @@ use scheduler::{ClusterState, NodeIdx};
 
 use crate::keys::Silenced;
 use crate::{
-    Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lacks_quorum, needs_quorum, trials,
+    Circumstance, Facts, Health, Level, Origin, Problem, Reason, accepted, intent, lacks_quorum,
+    needs_quorum, trials,
 };
 
 /// The scheduler also gives the flag `standby` to a node that is only joining, which must not pass for planned work.
@@ -52,7 +53,7 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
             // A node that is being added gets as much time as one that has shut down.
             found.push(Problem {
                 origin: Origin::Expected,
-                detail: Some("it has never joined".into()),
+                circumstance: Some(Circumstance::NeverJoined),
                 ..Problem::new(Level::Degraded, Reason::NodeOffline).on(name)
             });
         }
@@ -93,7 +94,7 @@ pub(crate) fn is_absence_silenced(state: &ClusterState, facts: &Facts, silenced:
 pub(crate) fn follows_from_absence(problem: &Problem) -> bool {
     matches!(problem.reason, Reason::NoFailover | Reason::MissingInstances { .. } | Reason::LastVote)
         && problem.origin == Origin::Expected
-        && problem.detail.is_none()
+        && !problem.has_cause()
 }
 
 pub(crate) fn unfenceable(state: &ClusterState, facts: &Facts) -> Option<Problem> {
@@ -127,7 +128,7 @@ pub(crate) fn quorum(state: &ClusterState, facts: &Facts) -> Option<Problem> {
         } else {
             Origin::Expected
         },
-        detail: is_device_silent.then(|| "the quorum device is not voting".into()),
+        circumstance: is_device_silent.then_some(Circumstance::SilentQuorumDevice),
         ..Problem::new(Level::Degraded, Reason::LastVote)
     })
 }
@@ -149,24 +150,21 @@ fn missing(state: &ClusterState, node: NodeIdx, facts: &Facts, is_withdrawn: boo
         cib_model::status::node_named(&state.config.cib, name).is_some_and(|it| it.expected().is_some());
     let is_lost = facts.is_lost(name) || (!facts.has_left(name) && (own.expected_up || !was_seen));
     let origin = if is_lost && !is_withdrawn { Origin::Fault } else { Origin::Expected };
-    let detail = (is_lost && !was_seen && !facts.is_lost(name)).then(|| "it has not joined yet".into());
-    Some(Problem { origin, detail, ..Problem::new(Level::Degraded, Reason::NodeOffline).on(name) })
+    let circumstance = (is_lost && !was_seen && !facts.is_lost(name)).then_some(Circumstance::NotYetJoined);
+    Some(Problem { origin, circumstance, ..Problem::new(Level::Degraded, Reason::NodeOffline).on(name) })
 }
 
 fn unhealthy(state: &ClusterState, node: NodeIdx, pings: &[trials::Ping]) -> Option<Problem> {
     let own = state.node_state(node);
-    let detail = if own.standby_on_fail {
-        "it is in standby after a failure".into()
+    let circumstance = if own.standby_on_fail {
+        Circumstance::StandbyAfterFailure
     } else if own.standby {
         return None;
     } else if state.health(node) == Score::MINUS_INFINITY {
-        "a #health attribute bans resources from it".into()
+        Circumstance::BadHealth
     } else {
         let ping = pings.iter().find(|it| own.attribute(&it.attribute) == Some("0"))?;
-        format!("it cannot reach {}, so {} is 0", ping.hosts, ping.attribute)
+        Circumstance::PingFails { hosts: ping.hosts.clone(), attribute: ping.attribute.clone() }
     };
-    Some(Problem {
-        detail: Some(detail),
-        ..Problem::new(Level::Degraded, Reason::NodeUnhealthy).on(state.node_name(node))
-    })
+    Some(Problem::new(Level::Degraded, Reason::NodeUnhealthy).on(state.node_name(node)).because(circumstance))
 }

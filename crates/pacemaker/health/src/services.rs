@@ -15,7 +15,7 @@ use crate::facts::Repeats;
 use crate::intent::Intent;
 use crate::keys::Code;
 use crate::trials::{self, Repair, Trials};
-use crate::{Facts, Failover, Health, Level, Origin, Primitive, Problem, Reason, lacks_quorum};
+use crate::{Circumstance, Facts, Failover, Health, Level, Origin, Primitive, Problem, Reason, lacks_quorum};
 
 struct Service<'a> {
     state: &'a ClusterState,
@@ -162,11 +162,11 @@ impl Service<'_> {
     }
 
     /// Why the cluster does not move it.
-    fn lack_of_control(&self) -> Option<&'static str> {
+    fn lack_of_control(&self) -> Option<Circumstance> {
         if self.is_unmonitored() {
-            return Some("it is in maintenance");
+            return Some(Circumstance::InMaintenance);
         }
-        (!self.is_managed()).then_some("it is not managed")
+        (!self.is_managed()).then_some(Circumstance::Unmanaged)
     }
 
     /// Whether a key hides the problem. The health keeps a record of those keys that may end with it.
@@ -195,8 +195,8 @@ impl Service<'_> {
         is_accepted
     }
 
-    /// Names the replicas that their agent has not made eligible for promotion.
-    fn barred_replicas(&self) -> Option<String> {
+    /// The replicas that their agent has not made eligible for promotion, if there are any.
+    fn barred_replicas(&self) -> Option<Circumstance> {
         let attribute = format!("{}{}", trials::PROMOTION_SCORE, self.id);
         let is_eligible = |node: &NodeIdx| {
             self.state.node_state(*node).attribute(&attribute).is_some_and(|score| !score.starts_with('-'))
@@ -207,10 +207,9 @@ impl Service<'_> {
         }
 
         let barred = self.working().into_iter().filter(|node| !is_eligible(node));
-        let mut names: Vec<&str> = barred.map(|node| self.state.node_name(node)).collect();
-        names.sort_unstable();
-        (!names.is_empty())
-            .then(|| format!("the promotion score is negative or missing on {}", names.join(", ")))
+        let mut nodes = Vec::from_iter(barred.map(|node| self.state.node_name(node).to_string()));
+        nodes.sort_unstable();
+        (!nodes.is_empty()).then_some(Circumstance::BarredReplicas { nodes })
     }
 
     fn has_failed(&self) -> bool {
@@ -250,7 +249,7 @@ pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, he
 
         if assessment.checks.helpers.contains(service.id) {
             // It stops and moves with the address, so only a failed operation of its own counts.
-            let failures = problems.into_iter().filter(|problem| problem.detail.is_some());
+            let failures = problems.into_iter().filter(Problem::has_cause);
             health.problems.extend(failures.map(|problem| Problem { level: Level::Degraded, ..problem }));
             health.helpers.insert(service.id.into());
             continue;
@@ -275,6 +274,10 @@ fn was_recovered(failure: Record<'_>) -> bool {
         let is_later = it.call_id() > failure.call_id() && it.changed_s() >= failure.changed_s();
         is_later && it.task() == failure.task() && it.exit() == Some(base::OcfExit::OK)
     })
+}
+
+fn failed_operation(operation: &str, node: &str, words: &str) -> Circumstance {
+    Circumstance::OperationFailed { operation: operation.into(), node: node.into(), words: words.into() }
 }
 
 impl<'a, 't> Assessment<'a, 't> {
@@ -371,7 +374,7 @@ impl<'a, 't> Assessment<'a, 't> {
             && let Some(node) = self.checks.refuges.get(service.id)
         {
             let pinned = service.problem(Level::Degraded, Origin::Fault, Reason::Pinned).on(node);
-            found.push(Problem { detail: service.lack_of_control().map(String::from), ..pinned });
+            found.push(Problem { circumstance: service.lack_of_control(), ..pinned });
         }
         if found.is_empty() && !service.working().is_empty() {
             found.extend(self.lack_of_redundancy(service));
@@ -403,12 +406,12 @@ impl<'a, 't> Assessment<'a, 't> {
         if record.task() == Some(Task::Demote)
             && let Some(text) = self.facts.failed_start(service.id, node)
         {
-            return Problem { detail: Some(format!("start failed on {node}: {text}")), ..problem.on(node) };
+            return problem.on(node).because(failed_operation("start", node, text));
         }
 
         let task = record.task().map(String::from).unwrap_or_default();
         let text = record.failure_reason().or(record.exit().map(|exit| exit.text())).unwrap_or("error");
-        Problem { detail: Some(format!("{task} failed on {node}: {text}")), ..problem.on(node) }
+        problem.on(node).because(failed_operation(&task, node, text))
     }
 
     /// A fence device works while it is stopped, unless it has failed.
@@ -428,10 +431,8 @@ impl<'a, 't> Assessment<'a, 't> {
             return None;
         }
 
-        Some(Problem {
-            detail: Some(format!("it ran on {node}, which was lost, and maintenance prevents its recovery")),
-            ..service.problem(Level::Unknown, Origin::Fault, Reason::Unconfirmed).on(node)
-        })
+        let problem = service.problem(Level::Unknown, Origin::Fault, Reason::Unconfirmed).on(node);
+        Some(problem.because(Circumstance::LostInMaintenance { node: node.into() }))
     }
 
     fn unavailability(&self, service: &Service<'_>) -> Option<Problem> {
@@ -456,8 +457,7 @@ impl<'a, 't> Assessment<'a, 't> {
             let problem = if service.has_failed() {
                 self.fault(service, Level::Unknown, Reason::Unconfirmed)
             } else if service.unverified.contains(&node) {
-                let detail = "its failure has expired, but no monitor has passed since";
-                Problem { detail: Some(detail.into()), ..unconfirmed }
+                unconfirmed.because(Circumstance::FailureExpired)
             } else {
                 unconfirmed
             };
@@ -646,7 +646,7 @@ impl<'a, 't> Assessment<'a, 't> {
         let holder = service.holder()?;
         let expected = service.problem(Level::Degraded, Origin::Expected, Reason::NoFailover);
         if !service.is_managed() {
-            return Some(Problem { detail: service.lack_of_control().map(String::from), ..expected });
+            return Some(Problem { circumstance: service.lack_of_control(), ..expected });
         }
         if !self.trials.is_small() {
             let usable = self.state.nodes().filter(|(_, own)| own.is_online_and_clean() && !own.standby);
@@ -685,7 +685,7 @@ impl<'a, 't> Assessment<'a, 't> {
             Problem { origin: Origin::Fault, ..expected }
         };
         if lost != own {
-            problem.detail = Some(format!("it would stop if {lost} failed"));
+            problem.circumstance = Some(Circumstance::NeedsNode { node: lost.into() });
         }
         Some(problem)
     }
@@ -696,10 +696,8 @@ impl<'a, 't> Assessment<'a, 't> {
         let problem = service.problem(Level::Degraded, Origin::Fault, reason);
         let left_overs = trials::left_overs(cib, &service.lineage());
         if !left_overs.is_empty() && !service.has_failed() {
-            return Problem {
-                detail: Some(format!("left-over constraint: {}", left_overs.join(", "))),
-                ..problem
-            };
+            let constraints = left_overs.iter().map(ToString::to_string).collect();
+            return problem.because(Circumstance::LeftOvers { constraints });
         }
 
         if self.failures.get(service.id).is_some_and(|it| !service.working().contains(&it.node)) {
@@ -707,17 +705,16 @@ impl<'a, 't> Assessment<'a, 't> {
         }
 
         // A probe that finds the program missing is not counted as a failure.
-        let detail = cib_model::status::nodes(cib).find_map(|node| {
+        let failed_probe = cib_model::status::nodes(cib).find_map(|node| {
             let probe =
                 node.history(service.id)?.records().find(|it| it.is_probe() && trials::is_bad_result(*it))?;
-            Some(format!(
-                "probe failed on {}: {}",
-                node.name()?,
-                probe.exit_reason().unwrap_or(probe.exit()?.text())
-            ))
+            Some(failed_operation("probe", node.name()?, probe.exit_reason().unwrap_or(probe.exit()?.text())))
         });
         let is_failover = problem.reason == Reason::NoFailover;
-        Problem { detail: detail.or_else(|| service.barred_replicas().filter(|_| is_failover)), ..problem }
+        Problem {
+            circumstance: failed_probe.or_else(|| service.barred_replicas().filter(|_| is_failover)),
+            ..problem
+        }
     }
 
     fn ignored_failure(&self, service: &Service<'_>) -> Option<Problem> {
@@ -735,9 +732,11 @@ impl<'a, 't> Assessment<'a, 't> {
 
     fn flapping(&self, service: &Service<'_>) -> Option<Problem> {
         let monitor = self.facts.flapping_monitor(service.id);
-        let Repeats { count, detail } = match monitor {
+        let Repeats { count, circumstance } = match monitor {
             // The CIB has the failure, with the agent's own words.
-            Some(repeats) if self.failures.contains_key(service.id) => Repeats { detail: None, ..repeats },
+            Some(repeats) if self.failures.contains_key(service.id) => {
+                Repeats { circumstance: None, ..repeats }
+            }
             // The failures of a virtual IP expire within seconds, which is no repair.
             _ if self.checks.checked.contains(service.id) => {
                 monitor.or(self.facts.flapping_check(service.id))?
@@ -751,7 +750,7 @@ impl<'a, 't> Assessment<'a, 't> {
         let is_connection = self.state.resource(service.first()).is_connection;
         let level = if is_down && !is_connection { Level::Down } else { Level::Degraded };
         Some(Problem {
-            detail,
+            circumstance,
             ..service.problem(level, Origin::Fault, Reason::Flapping { failures: count })
         })
     }

@@ -46,7 +46,7 @@ pub(crate) fn assess(state: &ClusterState, facts: &Facts, health: &mut Health) {
 /// The node of the problem, if it has stopped answering and nothing shows that it is off.
 fn unfenced_node<'a>(problem: &'a Problem, facts: &Facts) -> Option<&'a String> {
     let is_lost =
-        problem.reason == Reason::NodeOffline && problem.origin == Origin::Fault && problem.detail.is_none();
+        problem.reason == Reason::NodeOffline && problem.origin == Origin::Fault && !problem.has_cause();
     let is_confirmed = |node: &String| facts.fencing_of(node).is_some_and(|it| it.success.is_some());
     problem.node.as_ref().filter(|node| is_lost && !is_confirmed(node))
 }

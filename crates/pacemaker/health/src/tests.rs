@@ -1,4 +1,5 @@
 use event_log::{Entry, Event};
+use wording::Describe;
 use xml::Document;
 
 use super::*;
@@ -60,6 +61,11 @@ pub(crate) fn ban(node: &str) -> String {
     format!("<rsc_location id='ban-{node}' rsc='a' node='{node}' score='-INFINITY'/>")
 }
 
+pub(crate) fn summary(health: &Health) -> String {
+    let problems = Vec::from_iter(health.problems.iter().map(|it| it.describe().english));
+    format!("{}: {}", health.level.name(), problems.join("; "))
+}
+
 #[test]
 fn the_addresses_of_a_virtual_ip_share_their_problems() {
     let address = |id: &str| {
@@ -104,7 +110,7 @@ fn a_clone_needs_its_replicas_and_one_primary() {
 
     let lacking = of(["a:promote:0", "a:start:1"]);
     assert_eq!(lacking.services["c"], Level::Degraded);
-    assert_eq!(lacking.summary(), "degraded: a has 1 of 2 instances (start failed on n2: no space)");
+    assert_eq!(summary(&lacking), "degraded: a has 1 of 2 instances (start failed on n2: no space)");
 }
 
 #[test]
@@ -261,7 +267,7 @@ fn a_device_that_has_failed_to_fence_degrades_the_cluster() {
         scheduler::schedule(Document::parse(&fenced).unwrap(), &scheduler::Settings::default()).unwrap();
     let mut facts = Facts::default();
     facts.unrepaired_fencing = Some("jammed".into());
-    assert_eq!(Health::of(&schedule, &facts).summary(), "degraded: fencing would fail (jammed)");
+    assert_eq!(summary(&Health::of(&schedule, &facts)), "degraded: fencing would fail (jammed)");
 }
 
 #[test]
@@ -314,7 +320,7 @@ fn a_configured_node_that_has_never_joined_is_missing() {
     let mut facts = Facts::default();
     facts.configured_nodes =
         [("1", "192.0.2.1"), ("2", "n2"), ("3", "n3")].map(|(id, name)| (id.into(), name.into())).into();
-    assert_eq!(Health::of(&schedule, &facts).summary(), "degraded: node n3 is offline (it has never joined)");
+    assert_eq!(summary(&Health::of(&schedule, &facts)), "degraded: node n3 is offline (it has never joined)");
 }
 
 #[test]

@@ -1,11 +1,12 @@
 //! A notification, and its form for each channel.
 
 use event_log::Entry;
-use event_log::diagnosis::{Block, error_lines};
 use event_log::incident::{Incident, Severity, State};
 use event_log::notification::{Due, Options};
 use serde_json::{Value, json};
 use snapshot::incidents::zoned_time;
+use wording::Account;
+use wording::alert::{self, shortened};
 use xml::Document;
 
 use super::template;
@@ -15,15 +16,9 @@ const TEXT_BYTES_MAX: usize = 12_000;
 const CHAT_BYTES_MAX: usize = 2_000;
 const TEMPLATE_BYTES_MAX: usize = 20_000;
 const BODY_BYTES_MAX: usize = 60_000;
-const LINE_BYTES_MAX: usize = 500;
 const MAIL_LINE_BYTES_MAX: usize = 990;
 const ITEMS_MAX: usize = 50;
 const FAILURES_MAX: usize = 5;
-/// The most further incidents, and the most blocks of the status, that a message names.
-const NAMED_MAX: usize = 3;
-const BLOCKS_MAX: usize = 8;
-/// For how long after the end of an incident its locations pass for the present ones.
-const PRESENT_MS: i64 = 10_000;
 
 #[derive(Debug, Clone)]
 pub struct Sender {
@@ -54,59 +49,6 @@ pub struct Message {
     merged: Vec<Value>,
 }
 
-fn shortened(text: &str, bytes_max: usize) -> String {
-    if text.len() <= bytes_max {
-        text.into()
-    } else {
-        format!("{}...", &text[..text.floor_char_boundary(bytes_max)])
-    }
-}
-
-fn line(label: &str, text: &str) -> String {
-    format!("{label}{}\n", shortened(&event_log::one_line(text), LINE_BYTES_MAX))
-}
-
-/// The blocks as the status prints them, each followed by an empty line.
-fn status_text(blocks: &[Block]) -> String {
-    let mut text = String::new();
-    for block in blocks.iter().take(BLOCKS_MAX) {
-        text += &line("", &format!("{}.", block.title));
-        text.extend(block.lines().iter().map(|it| line(it.label, &it.text)));
-        text += "\n";
-    }
-    if blocks.len() > BLOCKS_MAX {
-        text += &format!("And {} more: relevo doctor\n\n", blocks.len() - BLOCKS_MAX);
-    }
-    text
-}
-
-/// The status, and what only the incident knows.
-fn alert(incident: &Incident, blocks: &[Block], now_ms: i64) -> String {
-    let mut text = status_text(blocks);
-    if let Some(fault) = incident.recent_fault() {
-        text += &line("Trigger: ", &fault.english);
-        let errors = incident.unresolved_failure().into_iter().flat_map(|it| error_lines(&it.stderr));
-        text.extend(errors.map(|it| line(it.label, &it.text)));
-    }
-    text + &whereabouts(incident, now_ms)
-}
-
-/// How an incident has ended, and its first fault.
-fn outcome(incident: &Incident, now_ms: i64) -> String {
-    let impact =
-        if incident.is_open() { incident.past_outage(now_ms) } else { incident.brief(now_ms).impact };
-    let mut text = line("Impact: ", &impact.english);
-    text += &line("Cause: ", &incident.first_fault().english);
-    text.extend(incident.change.iter().map(|change| line("Preceded by: ", &change.to_string())));
-    text + &whereabouts(incident, now_ms)
-}
-
-fn whereabouts(incident: &Incident, now_ms: i64) -> String {
-    let is_late = !incident.is_open() && now_ms.saturating_sub(incident.updated_ms) > PRESENT_MS;
-    let label = if is_late { "Location when it ended: " } else { "Location: " };
-    line(label, &incident.brief(now_ms).place.english) + &line("Detected: ", &zoned_time(incident.began_ms))
-}
-
 impl Message {
     pub fn test(sender: &Sender) -> Message {
         let Sender { cluster, host } = sender;
@@ -128,38 +70,22 @@ impl Message {
         let is_open = due.severity > Severity::Info;
         let status = if is_open { State::Open } else { State::Resolved };
 
-        let mut text = if let Some(entries) = entries {
+        if let Some(entries) = entries {
             event_log::incident::locate(std::slice::from_mut(&mut incident), entries);
-            incident.report(entries, now_ms, &zoned_time)
-        } else if is_open {
-            alert(&incident, &due.status.blocks, now_ms)
-        } else {
-            outcome(&incident, now_ms)
-        };
-        for other in due.incidents().skip(1).take(NAMED_MAX) {
-            text += &format!(
-                "Also resolved: {}: {}\n",
-                other.id,
-                shortened(&other.headline(now_ms), LINE_BYTES_MAX)
-            );
         }
-        if due.merged.len() > NAMED_MAX {
-            text += &format!("Also resolved: {} more\n", due.merged.len() - NAMED_MAX);
-        }
-        if (entries.is_some() || !is_open) && !due.status.blocks.is_empty() {
-            text += &format!("\nThe status now shows:\n\n{}", status_text(&due.status.blocks));
-        }
+        let report = entries.map(|it| Account(&incident).report(it, now_ms, &zoned_time));
+        let text = alert::text(due, report, now_ms, &zoned_time);
         let footer = format!("Sent by {}. Details: relevo incidents {}\n", sender.host, incident.id);
 
-        let merged = |it: &Incident| json!({"id": it.id, "state": it.state, "trigger": it.trigger, "summary": it.headline(now_ms)});
+        let merged = |it: &Incident| json!({"id": it.id, "state": it.state, "trigger": it.trigger, "summary": Account(it).headline(now_ms)});
         let mut message = Message {
             sender: sender.clone(),
             id: incident.id.clone(),
             status: status.to_string(),
             severity: due.severity,
-            subject: due.subject(&sender.cluster, now_ms),
+            subject: alert::subject(due, &sender.cluster, now_ms),
             text: shortened(&text, TEXT_BYTES_MAX) + &footer,
-            incident: json!(incident),
+            incident: json!(Account(&incident)),
             merged: due.incidents().skip(1).map(merged).collect(),
         };
         message.limit_lists(ITEMS_MAX);

@@ -11,6 +11,7 @@ use scheduler::{ClusterState, Settings};
 use snapshot::health::Health;
 use snapshot::{Code, Silenced, incidents};
 use status::{Notice, Outside, Sections, Show, tree};
+use wording::block;
 use xml::Document;
 
 use crate::cluster::conf;
@@ -128,7 +129,7 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let snapshot = if is_live && !request.is_plain { snapshot::live::snapshot(&overview).ok() } else { None };
     let mut incidents = Vec::new();
     if let Some(snapshot) = snapshot.as_ref().filter(|_| request.is_on_terminal) {
-        lines.push(format!("Health: {}", snapshot.health.summary()));
+        lines.push(format!("Health: {}", block::health_summary(&snapshot.health)));
         incidents = incidents::status_lines(snapshot);
     }
 

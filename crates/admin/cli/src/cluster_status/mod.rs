@@ -11,6 +11,7 @@ use pacemaker_client::Place;
 use serde_json::json;
 use snapshot::health::{Health, Level};
 use snapshot::{Outside, Snapshot, live};
+use wording::block;
 
 use crate::definition::{Command, Form, JSON, Opt};
 use crate::{Call, Exit, err, out};
@@ -137,7 +138,7 @@ fn health() -> Result<Health, (Level, String)> {
 }
 
 fn check() -> ExitCode {
-    let (level, text) = health().map_or_else(|error| error, |it| (it.level, it.summary()));
+    let (level, text) = health().map_or_else(|error| error, |it| (it.level, block::health_summary(&it)));
     let (status, word) = match level {
         Level::Ok | Level::Stopped => (0, "OK"),
         Level::Degraded => (1, "WARNING"),

@@ -10,6 +10,7 @@ use snapshot::health::Origin;
 use snapshot::{Code, Severity, Silenced, live};
 use status::protection::{Protection, Verdict};
 use vip::{QuorumRule, Request};
+use wording::block;
 use xml::{Document, Element};
 
 use super::resources::CIB;
@@ -117,7 +118,7 @@ pub(super) fn running(of_hosts: &[Check], warnings: &mut Vec<String>) -> Vec<Che
         checks.push(passed("nothing prevents the enabled resources from running"));
     }
     if !checks.iter().any(Check::has_failed) {
-        checks.push(passed(format!("the cluster's health is {}", snapshot.health.summary())));
+        checks.push(passed(format!("the cluster's health is {}", block::health_summary(&snapshot.health))));
     }
     checks
 }

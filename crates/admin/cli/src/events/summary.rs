@@ -77,7 +77,11 @@ fn lines(summary: &Summary<'_>) -> Vec<String> {
                 .as_ref()
                 .map_or("no recovery recorded".into(), |node| format!("recovered on {node}"));
             let bound = failover.bound(&outage.resource);
-            format!("    {}: down for {}, {end}", outage.resource, bound.qualify(outage.downtime_ms(to_ms)))
+            format!(
+                "    {}: down for {}, {end}",
+                outage.resource,
+                wording::incident::downtime(bound, outage.downtime_ms(to_ms))
+            )
         }));
     }
     if !summary.gaps.is_empty() {
@@ -99,7 +103,7 @@ fn row(figures: &Availability) -> [String; 8] {
     [
         figures.resource.clone(),
         figures.percent().map_or("-".into(), |percent| format!("{percent}%")),
-        figures.downtime().english,
+        wording::incident::total_downtime(figures).english,
         figures.outages.to_string(),
         optional(figures.longest_outage_ms),
         figures.failures.to_string(),

@@ -13,6 +13,7 @@ use event_log::Mask;
 use simulate::writers::Writer;
 use snapshot::health::Level;
 use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
+use wording::block;
 use xml::Document;
 
 use crate::maintenance::View;
@@ -305,7 +306,7 @@ pub fn commit(
         .err()
         .map(|error| Error::failed(ApplyReport::Unverified { reason: shown(error.to_string()) }));
     let health = outcome.or_else(|_| View::load(env).map(|view| view.health)).ok();
-    Ok(Some(Committed { health: health.map(|it| (it.level, shown(it.summary()))), failure }))
+    Ok(Some(Committed { health: health.map(|it| (it.level, shown(block::health_summary(&it)))), failure }))
 }
 
 /// What a commit does to the cluster.

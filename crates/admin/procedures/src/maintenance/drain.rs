@@ -13,6 +13,7 @@ use pacemaker_client::Place;
 use simulate::what_if::{self, Change, Outlook};
 use snapshot::health::{Origin, Reason};
 use status::fencing::{FenceEvent, FenceState};
+use wording::{Describe, block};
 use xml::Document;
 
 use super::inquiry::{self, Topic};
@@ -85,7 +86,7 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
         let here = view.active_on(&node);
         for problem in view.outages().filter(|problem| problem.origin != Origin::Transition) {
             if let Some(id) = problem.resource.as_ref().filter(|id| !here.contains(id)) {
-                env.warn(DrainReport::AlreadyDown { problem: problem.to_string() });
+                env.warn(DrainReport::AlreadyDown { problem: problem.describe().english });
                 excused.insert(id.clone());
             }
         }
@@ -238,7 +239,7 @@ fn await_recovery(env: &mut Env<'_>, excused: &BTreeSet<String>, timeout_s: u64)
             counts && it.reason == Reason::Unconfirmed && view.is_unmanaged(it)
         });
         view.require_no_outage(excused).map_err(if is_blocked { Unmet::Failed } else { Unmet::NotYet })?;
-        Ok(view.health.summary())
+        Ok(block::health_summary(&view.health))
     })
 }
 
@@ -306,7 +307,7 @@ pub fn undo_drain(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<(), E
         procedure::attempt(env, |env| drain_again(env, &node, &may_stop, timeout_s));
     }
 
-    env.info(DrainReport::Returned { node, health: outcome?.health.summary() });
+    env.info(DrainReport::Returned { node, health: block::health_summary(&outcome?.health) });
     Ok(())
 }
 

@@ -2,6 +2,7 @@
 
 use admin::{Env, Error, reports};
 use serde::{Deserialize, Serialize};
+use wording::Describe;
 
 use super::hosts::Hosts;
 use super::inquiry::Topic;
@@ -117,7 +118,7 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
         view.members().into_iter().partition(|node| view.is_in_standby(node));
     view.require_healthy(&drained, |it| tolerance::is_tolerable(&view, it))?;
     for problem in tolerance::problems(&view) {
-        env.warn(PlanReport::Tolerated { problem: problem.to_string() });
+        env.warn(PlanReport::Tolerated { problem: problem.describe().english });
     }
 
     let returning = drained.first().filter(|_| request.drains() && serving.len() < 2).cloned();

@@ -10,6 +10,7 @@ use snapshot::health::Level;
 use snapshot::history::EventLog;
 use snapshot::incidents::now_ms;
 use snapshot::{Outside, Snapshot};
+use wording::Describe;
 
 use super::drain::{self, Withdrawal};
 use super::hosts::Hosts;
@@ -75,10 +76,10 @@ pub(super) type Conclude<'a> = &'a dyn Fn(&Summary);
 pub(super) fn report_leftovers(env: &mut Env<'_>) {
     let Ok(view) = View::load(env) else { return };
     for problem in view.outages().filter(|problem| problem.level == Level::Down) {
-        env.warn(RunReport::Down { problem: problem.to_string() });
+        env.warn(RunReport::Down { problem: problem.describe().english });
     }
     for problem in tolerance::problems(&view) {
-        env.warn(RunReport::Remains { problem: problem.to_string() });
+        env.warn(RunReport::Remains { problem: problem.describe().english });
     }
     if view.state.config.options.maintenance_mode {
         env.warn(RunReport::StaysInMaintenance);

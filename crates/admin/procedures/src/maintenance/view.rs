@@ -12,6 +12,7 @@ use scheduler::ClusterState;
 use scheduler::observed::NodeState;
 use simulate::what_if::Change;
 use snapshot::health::{Facts, Health, Level, Origin, Problem, Reason, is_in_standby};
+use wording::{Describe, block};
 use xml::Document;
 
 use super::Obstacle;
@@ -112,7 +113,7 @@ impl View {
 
     pub fn outages_except(&self, excused: &BTreeSet<String>) -> Vec<String> {
         let counts = |problem: &&Problem| problem.resource.as_ref().is_none_or(|id| !excused.contains(id));
-        self.outages().filter(counts).map(ToString::to_string).collect()
+        self.outages().filter(counts).map(|it| it.describe().english).collect()
     }
 
     pub fn require_online(&self, node: &str) -> Result<(), Error> {
@@ -160,8 +161,8 @@ impl View {
         let is_obstacle = |it: &Problem| it.level > Level::Ok && !is_excused(it) && !is_tolerated(it);
         let health = self.diagnosis()?;
         if let Some(level) = health.problems.iter().filter(|it| is_obstacle(it)).map(|it| it.level).max() {
-            let blocks = health.blocks_of(is_obstacle);
-            let named: Vec<String> = blocks.iter().take(NAMED_MAX).map(|it| it.summary()).collect();
+            let blocks = block::of_health(&health, is_obstacle);
+            let named: Vec<String> = blocks.iter().take(NAMED_MAX).map(|it| block::summary(it)).collect();
             let summary = format!("{}: {}", level.name(), named.join("; "));
             let is_past =
                 |it: &Problem| matches!(it.reason, Reason::Flapping { .. }) && it.level == Level::Degraded;

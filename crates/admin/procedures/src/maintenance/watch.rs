@@ -11,6 +11,7 @@ use cib_model::text::interval_ms;
 use cib_model::vip::Part;
 use simulate::what_if::Change;
 use snapshot::health::{Origin, Problem};
+use wording::Describe;
 
 use super::Obstacle;
 use super::view::View;
@@ -117,7 +118,8 @@ impl<'a> Watch<'a> {
         let has_failed_operation = outages
             .iter()
             .any(|it| it.origin == Origin::Fault && it.detail.is_some() && !it.is_failed_check());
-        let error = Obstacle::Outage { problems: outages.iter().map(ToString::to_string).collect() }.into();
+        let error =
+            Obstacle::Outage { problems: outages.iter().map(|it| it.describe().english).collect() }.into();
         if has_failed_operation || down_since.elapsed() >= GRACE {
             return Err(Unmet::Failed(error));
         }

@@ -26,10 +26,17 @@ pub struct Args {
     pub resource: Option<String>,
     pub file: Option<PathBuf>,
     pub json: bool,
-    /// Gives the health of the running cluster, with the blocks of its status.
-    pub health: Option<fn(&Schedule) -> Health>,
+    pub health: Option<LiveHealth>,
     /// Removes secrets from what agents have written into the CIB.
     pub mask: fn(Arc<Document>) -> Arc<Document>,
+}
+
+/// The diagnosis of the running cluster.
+#[derive(Clone, Copy)]
+pub struct LiveHealth {
+    pub of: fn(&Schedule) -> Health,
+    /// The lines about the whole cluster, or about the resources with these ids, the first of which contains the others.
+    pub lines: fn(&Health, &[&str]) -> String,
 }
 
 /// Runs `relevo why` with these arguments and returns the exit status. `dc_wait` says what holds up the live scheduler.
@@ -71,10 +78,13 @@ fn run(
             .unwrap_or_default()
     };
 
-    let health = args.health.filter(|_| args.file.is_none()).map(|of| of(&schedule));
+    let live = args.health.filter(|_| args.file.is_none());
+    let health = live.map(|it| (it.of)(&schedule));
     let cib = &schedule.state.config.cib;
     let resource = args.resource.as_deref().map(|name| vip::resource_id(cib, name));
-    let health_text = health.as_ref().map(|it| health_lines(&schedule, it, resource)).unwrap_or_default();
+    let ids = resource.map(|id| with_members(&schedule, id)).unwrap_or_default();
+    let health_text =
+        live.zip(health.as_ref()).map(|(it, health)| (it.lines)(health, &ids)).unwrap_or_default();
 
     // The scheduler of a node without contact takes the other nodes for offline, and would advise repairing them.
     let is_unseen = |id: &str| {
@@ -121,23 +131,10 @@ fn not_known(id: &str) -> String {
     format!("The state of {id} is not known from here.\n")
 }
 
-/// The health of one resource and its members, or of the cluster.
-fn health_lines(schedule: &Schedule, health: &Health, id: Option<&str>) -> String {
+fn with_members<'a>(schedule: &'a Schedule, id: &'a str) -> Vec<&'a str> {
     let state = &schedule.state;
-    let Some(id) = id else { return format!("Health: {}\n", health.summary()) };
-    let Some(level) = health.services.get(id) else { return String::new() };
-
     let members = state.find(id).into_iter().flat_map(|it| state.config.subtree(it));
-    let ids: BTreeSet<&str> =
-        members.map(|it| state.resource(it).configured_id().as_str()).chain([id]).collect();
-    let blocks = health.blocks_of(|it| it.resource.as_deref().is_some_and(|id| ids.contains(id)));
-
-    let mut text = format!("Health: {}\n", level.name());
-    for block in blocks {
-        text += &format!("  {}\n", block.summary());
-        text.extend(block.steps.iter().map(|it| format!("    Next: {}\n", it.line())));
-    }
-    text
+    std::iter::once(id).chain(members.map(|it| state.resource(it).configured_id().as_str())).collect()
 }
 
 fn unknown(schedule: &Schedule, id: &str) -> Failure {

@@ -25,7 +25,7 @@ mod waits;
 pub use actions::PlannedAction;
 use base::{Score, Task};
 pub use causes::is_left_over;
-pub use command::{Args, main};
+pub use command::{Args, LiveHealth, main};
 pub use displacement::{Displaced, Displacement, displaced};
 pub use obstacles::{obstacle, obstacle_now};
 pub use progress::Progress;

@@ -5,6 +5,7 @@ use event_log::incident::{Incident, Severity as Urgency};
 use health::Level;
 use health::incidents::{Incidents, Now, Partition, Stored};
 use serde_json::{Value, json};
+use wording::{Account, block};
 
 use super::blocks::{PROMOTABLE, blocks, cluster, primitives};
 use super::*;
@@ -78,7 +79,7 @@ impl Dc {
 
     /// The impact, the causes and the location of the latest incident.
     fn alert(&self) -> [String; 3] {
-        let brief = self.incident().brief(self.now.wall_ms);
+        let brief = Account(self.incident()).brief(self.now.wall_ms);
         [brief.impact, brief.cause, brief.place].map(|it| it.english)
     }
 }
@@ -215,7 +216,7 @@ fn an_outage_names_the_failures_of_the_resources_that_it_needs() {
 fn an_alert_counts_the_failures_that_it_omits() {
     let mut dc = Dc::new(6, 4);
     dc.run(&cluster(&primitives(&["a"]), &[&["a:full"][..]; 6]));
-    let lines = Vec::from_iter(dc.incident().blocks()[0].lines().into_iter().map(|it| it.text));
+    let lines = Vec::from_iter(block::lines(&dc.incident().blocks()[0]).into_iter().map(|it| it.text));
     assert!(
         lines[..5].iter().all(|it| it.contains("failed on")) && lines[5].starts_with("1 more"),
         "{lines:?}"
@@ -284,7 +285,7 @@ fn failures_before_a_cleanup_do_not_count_towards_keeps_failing() {
             dc.run(between);
         }
         dc.fail("monitor", "a", "n1", "dead");
-        dc.run(&recovered).health.summary().contains("keeps failing")
+        block::health_summary(&dc.run(&recovered).health).contains("keeps failing")
     };
     assert_eq!([keeps_failing(&recovered), keeps_failing(&clean)], [true, false]);
 }
@@ -337,7 +338,7 @@ fn a_fencing_is_not_awaited_while_no_resource_is_managed() {
     let block = all.iter().find(|it| it[0].starts_with("n3 is waiting to be fenced")).unwrap();
     assert_eq!(block[2], "fencing does not start while no resource is managed");
     assert!(block[3].ends_with("pcs stonith fence n3"), "{block:?}");
-    assert_eq!(dc.incident().brief(0).next.as_ref(), block.last());
+    assert_eq!(Account(dc.incident()).brief(0).next.as_ref(), block.last());
 }
 
 #[test]
@@ -353,7 +354,10 @@ fn an_incident_that_ends_during_another_outage_refers_to_it() {
     dc.run(&cluster(&service, &[&["a:full"][..]; 3]));
     let [ended, open] = &dc.incidents.table().incidents()[..] else { panic!("expected two incidents") };
     assert_eq!([ended.is_open(), open.is_open()], [false, true]);
-    assert_eq!(ended.brief(0).place.english, format!("a has a separate outage (incident {})", open.id));
+    assert_eq!(
+        Account(ended).brief(0).place.english,
+        format!("a has a separate outage (incident {})", open.id)
+    );
 }
 
 #[test]
@@ -497,7 +501,7 @@ fn a_rolling_run_keeps_its_node_drained() {
 fn a_start_that_fails_for_another_reason_is_news() {
     let marks = |history: &str| {
         let snapshot = of_text(&cluster(&primitives(&["a"]), &[&["a"], &[history]]), &Outside::default());
-        snapshot.health.blocks_of(|_| true).remove(0).marks
+        block::of_health(&snapshot.health, |_| true).remove(0).marks
     };
     assert_eq!(marks("a:no space"), marks("a:no space"));
     assert_ne!(marks("a:no space"), marks("a:no login"));

@@ -4,6 +4,7 @@ use event_log::Entry;
 use event_log::incident::table::Row;
 use event_log::incident::{Incident, Trigger};
 use serde_json::json;
+use wording::{Account, block};
 
 use super::*;
 
@@ -150,7 +151,8 @@ fn the_first_fault_of_an_incident_is_in_no_block() {
     };
     let mut incident = Incident::new("i".into(), 0, trigger);
     incident.problems = of_text(&cib, &Outside::default()).health.problems;
-    let alert = format!("{} {:?}", incident.subject("WARNING shop", None, 0), incident.brief(0));
+    let alert =
+        format!("{} {:?}", Account(&incident).subject("WARNING shop", None, 0), Account(&incident).brief(0));
 
     let mut outside = Outside::default();
     outside.published.table.rows.push(Row::new(incident));
@@ -350,7 +352,7 @@ fn an_outage_names_the_node_in_standby_that_could_end_it() {
 
     let problem = &snapshot.health.problems[0];
     assert!(problem.explanation.as_ref().unwrap().contains(offer), "{problem:?}");
-    assert_eq!(problem.remedy.as_ref(), Some(&snapshot.digest()[0].block().steps[0].line()));
+    assert_eq!(problem.remedy.as_ref(), Some(&block::step_line(&snapshot.digest()[0].block().steps[0])));
 
     let barred = blocks(&with_spare(&["standby=on", "a:full"]));
     assert!(!barred.concat().concat().contains("could run"), "{barred:?}");

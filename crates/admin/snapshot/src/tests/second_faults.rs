@@ -4,6 +4,7 @@ use event_log::history::{Interval, Outage};
 use event_log::incident::{Incident, Severity as Urgency, Trigger};
 use health::{Failover, Level};
 use serde_json::json;
+use wording::{Account, block};
 
 use super::alerts::{Dc, failed_check, lost, with_property};
 use super::blocks::{PROMOTABLE, blocks, cluster, primitives};
@@ -79,7 +80,7 @@ fn a_check_that_fails_behind_a_broken_one_is_shown_and_is_news() {
     let with_http = |result: &[&str]| {
         let holder = [&["a"], &broken[..], result].concat();
         let cib = address(&[DISK, HTTP], &[&holder, &[&broken[..], &["a-http=1000"]].concat()]);
-        of_text(&cib, &Outside::default()).health.blocks_of(|_| true).remove(0)
+        block::of_health(&of_text(&cib, &Outside::default()).health, |_| true).remove(0)
     };
 
     let before = with_http(&["a-http=1000"]);
@@ -87,7 +88,8 @@ fn a_check_that_fails_behind_a_broken_one_is_shown_and_is_news() {
     assert_eq!(before.title.english, "the check of a fails on all nodes");
     assert_eq!(after.title.english, "a is down");
     assert!(
-        after.summary().contains("no such file") && after.summary().contains("Connection refused"),
+        block::summary(&after).contains("no such file")
+            && block::summary(&after).contains("Connection refused"),
         "{after:?}"
     );
     assert!(!after.marks.is_subset(&before.marks));
@@ -119,7 +121,10 @@ fn a_warning_during_an_outage_is_not_titled_as_that_outage() {
 
     let [warning, outage] = &dc.incidents.table().incidents()[..] else { panic!("expected two incidents") };
     assert_eq!([warning.severity(), outage.severity()], [Urgency::Warning, Urgency::Critical]);
-    assert_eq!(warning.subject("WARNING c", None, 0), "WARNING c: the check of a failed on n2 (refused)");
+    assert_eq!(
+        Account(warning).subject("WARNING c", None, 0),
+        "WARNING c: the check of a failed on n2 (refused)"
+    );
 }
 
 #[test]
@@ -168,7 +173,7 @@ fn every_display_leaves_the_node_of_a_rolling_run_to_that_run() {
     assert_eq!(health.problems[0].remedy.as_deref(), Some("relevo drain n2 --undo"));
 
     let cib = with_failed_run(&drained);
-    let summary = of_text(&cib, &Outside::default()).health.summary();
+    let summary = block::health_summary(&of_text(&cib, &Outside::default()).health);
     assert!(summary.contains("has stopped at n2: exit status 100"), "{summary}");
 
     let schedule = schedule(Document::parse(&cib).unwrap(), &Settings::default()).unwrap();
@@ -200,7 +205,8 @@ fn each_crash_of_a_fast_loop_counts() {
             json!({"event": "operation", "resource": "a", "operation": "start", "node": "n1", "took_ms": 1}),
         );
     }
-    let summary = dc.run(&address(&[HTTP], &[&["a", "a-http=1000"], &["a-http=1000"]])).health.summary();
+    let summary =
+        block::health_summary(&dc.run(&address(&[HTTP], &[&["a", "a-http=1000"], &["a-http=1000"]])).health);
     assert!(summary.contains("a keeps failing (5 times so far)"), "{summary}");
 }
 
@@ -216,7 +222,7 @@ fn a_past_downtime_is_not_blamed_on_a_later_fault() {
         dc.run(&cluster(&services, &[&["a", "b"], &["b:out of memory"], &["offline"]]));
     }
 
-    let subject = dc.incident().subject("WARNING c", None, 0);
+    let subject = Account(dc.incident()).subject("WARNING c", None, 0);
     assert!(
         subject.contains("a was down") && subject.contains("n3") && !subject.contains("memory"),
         "{subject}"
@@ -239,7 +245,9 @@ fn a_failed_replica_is_no_cause_of_the_outage_of_a_dependent() {
 fn no_silence_hides_a_failed_check_during_an_outage() {
     let silenced = |holder: &[&str]| {
         let cib = address(&[HTTP], &[holder, &["a-http=0", "a-http-reason=pool empty"]]);
-        of_text(&with_property(&cib, keys::PROPERTY, "degraded:a"), &Outside::default()).health.summary()
+        block::health_summary(
+            &of_text(&with_property(&cib, keys::PROPERTY, "degraded:a"), &Outside::default()).health,
+        )
     };
     assert_eq!(silenced(&["a", "a-http=1000"]), "ok (silenced problems: 1)");
     assert!(silenced(&["a", "a-http=0", "a-http-reason=refused"]).contains("pool empty"));
@@ -259,7 +267,7 @@ fn a_check_that_does_not_run_on_a_drained_node_needs_no_repair() {
 #[test]
 fn an_outage_does_not_offer_the_node_at_which_a_rolling_run_has_failed() {
     let cib = with_failed_run(&cluster(&primitives(&["a"]), &[&["a:full"], &["standby=on"]]));
-    let summary = of_text(&cib, &Outside::default()).health.summary();
+    let summary = block::health_summary(&of_text(&cib, &Outside::default()).health);
     assert!(summary.contains("has stopped at n2") && !summary.contains("--undo"), "{summary}");
 }
 
@@ -281,7 +289,7 @@ fn a_missing_primary_names_the_node_that_was_stopped() {
     dc.run(&cib);
 
     let block = &dc.incident().blocks()[0];
-    assert!(block.summary().contains("n3 is offline"), "{block:?}");
+    assert!(block::summary(block).contains("n3 is offline"), "{block:?}");
     assert_eq!(block.steps[0].text, "pcs cluster start n3");
 }
 
@@ -298,7 +306,7 @@ fn what_was_measured_after_a_loss_of_quorum_is_not_the_whole_downtime() {
     dc.run(&cluster(&service, &[&["a:full"], &["a:full"], &["offline"]]));
     dc.run(&cluster(&service, &[&["a"], &[], &[]]));
 
-    let impact = dc.incidents.table().rows[0].incident.brief(0).impact.english;
+    let impact = Account(&dc.incidents.table().rows[0].incident).brief(0).impact.english;
     assert!(impact.starts_with("the downtime without quorum is unknown"), "{impact}");
 }
 
@@ -322,7 +330,7 @@ fn a_lost_role_is_not_blamed_on_the_replica_that_died_earlier() {
     let former = ["a-role=0", "a-role-reason=503 replica", "a-disk=1000"];
     let dead = ["a-role=0", "a-role-reason=refused", "a-disk=0", "a-disk-reason=dead"];
     let status = of_text(&address(&[ROLE, DISK], &[&former, &dead]), &Outside::default());
-    let summary = status.health.summary();
+    let summary = block::health_summary(&status.health);
     assert!(
         summary.contains("no online node has the role") && summary.contains("n1: 503 replica"),
         "{summary}"
@@ -343,10 +351,13 @@ fn a_service_that_was_only_moved_does_not_get_the_downtime_of_the_others() {
     };
     let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
     incident.outages = vec![outage("app", 40_000), outage("fs", 700)];
-    assert_eq!(incident.brief(50_000).impact.english, "app was down for up to 40 s, and fs for less");
+    assert_eq!(
+        Account(&incident).brief(50_000).impact.english,
+        "app was down for up to 40 s, and fs for less"
+    );
 
     incident.was_contested = true;
-    assert!(incident.brief(0).impact.english.starts_with("the downtime is unknown"));
+    assert!(Account(&incident).brief(0).impact.english.starts_with("the downtime is unknown"));
 }
 
 #[test]
@@ -372,7 +383,7 @@ fn a_takeover_from_a_host_without_contact_has_an_unknown_downtime() {
     }
     dc.run(&address(&[LINK], &[&["a", "a-link=1000"], &["offline"]]));
     dc.run(&address(&[LINK], &[&["a", "a-link=1000"], &["a-link=1000"]]));
-    assert_eq!(dc.incident().brief(0).impact.english, "the downtime is unknown");
+    assert_eq!(Account(dc.incident()).brief(0).impact.english, "the downtime is unknown");
 }
 
 #[test]

@@ -13,12 +13,12 @@ mod reports;
 use std::fmt::Display;
 
 use base::Text;
-use event_log::health::Problem;
 use event_log::history::GapReason;
-use event_log::incident::{FenceCause, Trigger};
+use event_log::incident::FenceCause;
 use snapshot::{Finding, Observation};
 use status::Remedy;
 use status::protection::Verdict;
+use wording::{Describe, Summary};
 
 pub use forms::form_wording;
 pub(crate) use properties::property;
@@ -41,8 +41,7 @@ pub(crate) trait Translate: Display {
 }
 
 impl Translate for Text {}
-impl Translate for Problem {}
-impl Translate for Trigger {}
+impl Translate for Summary {}
 impl Translate for FenceCause {}
 impl Translate for Verdict {}
 

@@ -42,7 +42,7 @@ pub(super) fn phase_name(l: Language, phase: Phase) -> &'static str {
 pub(super) fn outcome(failover: &Failover, viewer: &Viewer) -> Html {
     html! {
         @if !failover.is_recovered() { (pill(Tone::Bad, viewer.language.say("No recovery recorded", "Sin recuperación registrada"))) " " }
-        (failover.downtime(viewer.now_ms()).text(viewer.language))
+        (wording::incident::longest_downtime(failover, viewer.now_ms()).text(viewer.language))
     }
 }
 

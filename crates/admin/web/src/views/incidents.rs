@@ -4,6 +4,7 @@ use event_log::history::{Outage, duration};
 use event_log::incident::{Bound, Incident, Severity, State, Trigger};
 use maud::{Html, html};
 use snapshot::Snapshot;
+use wording::{Account, Describe};
 
 use super::{missing, unavailable};
 use crate::advice::fix;
@@ -22,13 +23,13 @@ const UNFOLDED_EVENTS_MAX: usize = 20;
 
 fn title(l: Language, incident: &Incident) -> String {
     if incident.is_split {
-        return capitalized(&incident.first_fault().text(l));
+        return capitalized(&Account(incident).first_fault().text(l));
     }
     // A cause may begin with the id of a resource, which keeps its case.
     if let Some(cause) = &incident.cause {
-        return cause.text(l);
+        return cause.describe().text(l);
     }
-    let text = incident.trigger.text(l);
+    let text = incident.trigger.describe().text(l);
     // The name of a user or node keeps its case.
     if matches!(incident.trigger, Trigger::ConfigurationChanged { .. } | Trigger::ClusterInterrupted { .. }) {
         text
@@ -38,13 +39,13 @@ fn title(l: Language, incident: &Incident) -> String {
 }
 
 fn outcome(l: Language, incident: &Incident, now_ms: i64) -> String {
-    let brief = incident.brief(now_ms);
+    let brief = Account(incident).brief(now_ms);
     format!("{}; {}", brief.impact.text(l), brief.place.text(l))
 }
 
 /// The stored causes are in English, so these come from the status.
 fn present_causes(l: Language, snapshot: &Snapshot, incident: &Incident) -> Vec<String> {
-    let mut causes = Vec::from_iter(incident.recent_fault().map(|it| it.text(l)));
+    let mut causes = Vec::from_iter(Account(incident).recent_fault().map(|it| it.text(l)));
     for topic in snapshot.digest() {
         if topic.problems.iter().any(|shown| incident.problems.iter().any(|it| it.is_like(shown))) {
             causes.push(topic.title.text(l));
@@ -114,7 +115,7 @@ pub(super) fn one(snapshot: &Snapshot, id: &str, view: &View, viewer: &Viewer) -
     };
     let section = |title: &str, rows: Vec<Html>| html! { @if !rows.is_empty() { section.panel { h2 { (title) } (folded_rows(l, &rows)) } } };
     let failures = incident.failures.iter().map(|failure| html! {
-        div.whole { p { (failure.text(l)) } (agent_errors(viewer, &failure.resource, &failure.node, &failure.stderr)) }
+        div.whole { p { (failure.describe().text(l)) } (agent_errors(viewer, &failure.resource, &failure.node, &failure.stderr)) }
     });
     let outages =
         incident.outages.iter().map(|outage| impact(l, outage, incident.bound(&outage.resource), now_ms));
@@ -130,12 +131,12 @@ pub(super) fn one(snapshot: &Snapshot, id: &str, view: &View, viewer: &Viewer) -
                 dt { (name) } dd { code { (incident.id) } }
                 dt { (l.say("Began", "Comienzo")) } dd { (time(viewer, incident.began_ms / 1_000)) }
                 @if incident.state == State::Resolved { dt { (l.say("Ended", "Final")) } dd { (time(viewer, incident.updated_ms / 1_000)) } }
-                @if let Some(change) = &incident.change { dt { (l.say("Preceded by", "Precedido por")) } dd { (change.text(l)) } }
+                @if let Some(change) = &incident.change { dt { (l.say("Preceded by", "Precedido por")) } dd { (change.describe().text(l)) } }
                 dt { (l.say("Outcome", "Resultado")) } dd { (outcome(l, incident, now_ms)) }
                 @if incident.is_open() {
                     @for cause in present_causes(l, snapshot, incident) { dt { (l.say("Present cause", "Causa actual")) } dd { (cause) } }
                 }
-                @for fencing in &incident.fencing { dt { "Fencing" } dd { (fencing.text(l)) } }
+                @for fencing in &incident.fencing { dt { "Fencing" } dd { (fencing.describe().text(l)) } }
             }
             div.acts {
                 @if let Some(next) = next { (fix(viewer, view, next)) }
@@ -155,7 +156,7 @@ pub(super) fn one(snapshot: &Snapshot, id: &str, view: &View, viewer: &Viewer) -
         }
         details.panel {
             summary { (l.say("Text for a post-mortem", "Texto para un post mortem (en inglés)")) }
-            pre.output.copy lang="en" { (incident.report(&log.entries, now_ms, &snapshot::incidents::zoned_time)) }
+            pre.output.copy lang="en" { (Account(incident).report(&log.entries, now_ms, &snapshot::incidents::zoned_time)) }
         }
     }
 }

@@ -4,6 +4,7 @@ use event_log::incident::Incident;
 use maud::{Html, html};
 use snapshot::health::Level;
 use snapshot::{Code, EventKind, Severity, Snapshot, Topic};
+use wording::{Account, Describe};
 
 use crate::actions::cluster::UNSILENCE;
 use crate::actions::fields::{AGENT, ID};
@@ -115,7 +116,7 @@ fn notice(topic: &Topic<'_>, view: &View, viewer: &Viewer) -> Html {
                 (causes(topic, viewer))
                 @if let Some((id, failure)) = topic.failure { (agent_errors(viewer, id, &failure.node, &failure.stderr)) }
                 @if let Some(change) = topic.incident.and_then(Incident::suspect_change) {
-                    p { b { (l.say("Preceded by: ", "Precedido por: ")) } (change.text(l)) }
+                    p { b { (l.say("Preceded by: ", "Precedido por: ")) } (change.describe().text(l)) }
                 }
             }
             @if is_problem && !topic.steps.is_empty() { b { (l.say("Next:", "Siguiente paso:")) } }
@@ -140,8 +141,8 @@ fn reference(incident: &Incident, viewer: &Viewer) -> Html {
 /// Refers to an incident without naming its cause, which may have been repaired.
 fn other_incident(incident: &Incident, viewer: &Viewer) -> Html {
     let l = viewer.language;
-    let impact =
-        (!incident.is_open() && incident.has_impact()).then(|| incident.brief(viewer.now_ms()).impact);
+    let impact = (!incident.is_open() && incident.has_impact())
+        .then(|| Account(incident).brief(viewer.now_ms()).impact);
     html! {
         div class={ "notice " (Tone::Quiet.class()) } {
             div { p { (l.say("Earlier incident", "Incidente anterior")) @if let Some(impact) = impact { ": " (impact.text(l)) } "." } }

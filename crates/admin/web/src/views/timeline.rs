@@ -287,7 +287,7 @@ impl<'a> Chart<'a> {
                 th scope="row" { (resource_link(&figures.resource)) }
                 td.chart { (self.bars(history)) }
                 (cell(l.say("Availability", "Disponibilidad"), figures.percent().map_or("–".into(), |percent| format!("{percent}%"))))
-                (cell(l.say("Downtime", "Inactividad"), figures.downtime().text(l)))
+                (cell(l.say("Downtime", "Inactividad"), wording::incident::total_downtime(figures).text(l)))
                 (cell(l.say("Outages", "Cortes"), figures.outages.to_string()))
                 (cell(l.say("No data", "Sin datos"), optional(figures.unknown_ms)))
             }

@@ -220,14 +220,6 @@ impl Failover {
         }
     }
 
-    /// The longest downtime of a resource, up to `now_ms`.
-    #[must_use]
-    pub fn downtime(&self, now_ms: i64) -> base::Text {
-        let longest = downtimes_ms(&self.outages, now_ms).into_iter().max_by_key(|(_, ms)| *ms);
-        let (resource, longest_ms) = longest.unwrap_or_default();
-        self.bound(resource).qualify(longest_ms)
-    }
-
     #[must_use]
     pub fn bound(&self, resource: &str) -> Bound {
         self.bounds.get(resource).copied().unwrap_or(Bound::Exact)
@@ -241,7 +233,7 @@ impl Failover {
 }
 
 /// The total downtime of each resource, up to `now_ms`.
-pub(crate) fn downtimes_ms<'a>(
+pub fn downtimes_ms<'a>(
     outages: impl IntoIterator<Item = &'a Outage>,
     now_ms: i64,
 ) -> BTreeMap<&'a str, u64> {

@@ -6,8 +6,6 @@
 mod failovers;
 mod gaps;
 mod placement;
-#[cfg(test)]
-pub(crate) mod tests;
 
 use std::collections::BTreeMap;
 
@@ -16,8 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::incident::{Bound, Incident};
 use crate::{Entry, Event};
 
-pub(crate) use failovers::downtimes_ms;
-pub use failovers::{Cause, Failover, Outage, Phase, Step};
+pub use failovers::{Cause, Failover, Outage, Phase, Step, downtimes_ms};
 pub use gaps::{Gap, GapReason};
 pub(crate) use placement::StatusChange;
 
@@ -123,13 +120,6 @@ pub struct Availability {
 }
 
 impl Availability {
-    /// The downtime, including the time for which a failure may have gone unnoticed.
-    #[must_use]
-    pub fn downtime(&self) -> base::Text {
-        let bound = if self.undetected_ms > 0 || self.is_doubtful { Bound::AtMost } else { Bound::Exact };
-        bound.qualify(self.down_ms + self.undetected_ms)
-    }
-
     /// Uptime as a percentage of uptime and downtime, such as `99.982`. It is rounded down, so that only a resource without
     /// downtime gets `100`. `None` if there is neither.
     #[must_use]

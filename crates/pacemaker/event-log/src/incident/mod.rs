@@ -2,21 +2,17 @@
 //!
 //! They are stored in a [`table`], which the commands, the web UI and the notifications only print.
 
-mod brief;
-mod impact;
 pub mod legacy;
-mod location;
 mod present;
-mod report;
 pub mod table;
 mod timeline;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-pub use brief::{Brief, name_services};
-pub use impact::{describe_outage, present_outage};
+pub use present::Unserved;
 pub use timeline::locate;
 
 use crate::decision::Action;
@@ -29,7 +25,7 @@ const RECENT_MS: i64 = 3_600_000;
 /// How far the clock of the node that has ended an incident may be ahead.
 const SKEW_MS: i64 = 60_000;
 
-/// The derived functions give its stored form. The trait `Serialize` gives the JSON for users.
+/// The derived functions give its stored form. It lacks the trait `Serialize`, because the JSON for users is that of `wording::Account`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Incident {
@@ -124,7 +120,7 @@ pub struct Place {
 }
 
 /// Whether a service serves its clients, as far as the observer can tell.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verdict {
     Serving,
     Down,
@@ -163,6 +159,16 @@ pub enum State {
     Unobserved,
 }
 
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            State::Open => "open",
+            State::Resolved => "resolved",
+            State::Unobserved => "unobserved",
+        })
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Severity {
@@ -185,7 +191,7 @@ impl Severity {
     }
 }
 
-/// What began an incident. `Display` gives the English text.
+/// What began an incident.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
 pub enum Trigger {
@@ -450,7 +456,8 @@ impl Incident {
     }
 
     /// The lost nodes whose services were taken over without fencing.
-    fn unfenced_nodes(&self) -> Vec<&str> {
+    #[must_use]
+    pub fn unfenced_nodes(&self) -> Vec<&str> {
         if !self.is_open() || !self.fencing.is_empty() || !matches!(self.trigger, Trigger::NodeLost { .. }) {
             return Vec::new();
         }
@@ -461,7 +468,8 @@ impl Incident {
     }
 
     /// The last failed start or promotion of an interrupted service, unless the trigger is a failure of that operation.
-    fn failed_recovery(&self) -> Option<&Failure> {
+    #[must_use]
+    pub fn failed_recovery(&self) -> Option<&Failure> {
         self.failures.iter().rfind(|it| {
             let is_trigger = matches!(&self.trigger, Trigger::OperationFailed { resource, operation, .. }
                 if *resource == it.resource && *operation == it.operation);

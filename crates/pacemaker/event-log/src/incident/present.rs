@@ -1,12 +1,37 @@
-//! What an open incident says about the present. It quotes the blocks of the status, and not its first fault.
+//! What an open incident knows of the present.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
-use base::Text;
+use serde::{Deserialize, Serialize};
 
-use super::{Failure, Incident, Severity, Trigger, Wait};
-use crate::diagnosis::{Block, Step};
-use crate::health::Problem;
+use super::{Failure, Incident, Place, Trigger, Verdict, Wait};
+use crate::diagnosis::Block;
+use crate::health::{Level, Reason};
+
+/// What is down now.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unserved {
+    pub verdicts: BTreeMap<String, Verdict>,
+    pub places: BTreeMap<String, Place>,
+    /// A partition that has just lost quorum may still be stopping its services, and then has no verdicts yet.
+    pub lacks_quorum: bool,
+}
+
+impl Unserved {
+    #[must_use]
+    pub fn of(incidents: &[&Incident]) -> Unserved {
+        let mut unserved = Unserved::default();
+        for incident in incidents {
+            unserved.lacks_quorum |= incident.waits.contains(&Wait::Quorum);
+            for (id, verdict) in incident.verdicts() {
+                unserved.verdicts.insert(id.into(), verdict);
+                unserved.places.extend(incident.places.get(id).map(|it| (id.into(), it.clone())));
+            }
+        }
+        unserved
+    }
+}
 
 impl Incident {
     /// The blocks of the status that show its problems, the most severe first.
@@ -18,72 +43,37 @@ impl Incident {
         }
     }
 
-    /// The blocks as far as they are this incident's. A warning does not speak of the outage with which it shares a block, because
-    /// that has a critical alert of its own. A problem on an absent node has no block.
-    pub(super) fn own_blocks(&self) -> Cow<'_, [Block]> {
-        let blocks = self.blocks();
-        let shares_outage = self.severity() < Severity::Critical && blocks.iter().any(|it| it.is_outage);
-        if shares_outage || blocks.is_empty() {
-            return self.problems.iter().map(Block::of_own_words).collect();
-        }
-        blocks
+    /// The services that do not work now, whether or not their downtime is being measured.
+    fn verdicts(&self) -> impl Iterator<Item = (&str, Verdict)> {
+        let troubled =
+            self.problems.iter().filter(|it| it.level > Level::Degraded && it.reason != Reason::Unmonitored);
+        let idle = troubled
+            .filter_map(|it| it.resource.as_deref())
+            .filter(|id| self.places.get(*id).is_some_and(|it| it.verdict() != Verdict::Serving));
+
+        self.unavailable().chain(idle).map(|id| {
+            let place = self.places.get(id);
+            // An address that is in place serves nobody while the service behind it is down.
+            let verdict = place.map(|it| self.verdict(it)).filter(|it| *it != Verdict::Serving);
+            (id, verdict.unwrap_or(Verdict::Down))
+        })
     }
 
-    /// The fault from which the cluster is recovering, if the status no longer shows a cause.
+    /// A partition without quorum, or a lost node that could not be fenced, may have started what is stopped here.
     #[must_use]
-    pub fn recent_fault(&self) -> Option<Text> {
-        let lacks_cause = |it: &Block| it.is_changing || (it.is_outage && it.causes.is_empty());
-        let failure = self.unresolved_failure().or(self.failures.last());
-        let is_present = |first: &Problem| self.problems.iter().any(|it| it.is_like(first));
-        if !self.own_blocks().iter().all(lacks_cause)
-            || (failure.is_none() && self.cause.as_ref().is_some_and(is_present))
-        {
-            return None;
+    pub fn verdict(&self, place: &Place) -> Verdict {
+        match place.verdict() {
+            Verdict::Down | Verdict::Unconfirmed if self.waits.contains(&Wait::Quorum) => Verdict::NotKnown,
+            Verdict::Down if self.may_be_split() => Verdict::NotKnown,
+            verdict => verdict,
         }
-        Some(failure.map_or_else(|| self.first_fault(), Failure::describe))
     }
 
-    /// Why it is open, the most urgent cause first. Never empty.
-    #[must_use]
-    pub fn present_causes(&self) -> Vec<Text> {
-        let mut all = Vec::from_iter(self.recent_fault());
-        let mut named = Vec::new();
-        let blocks = self.own_blocks();
-        for block in blocks.iter() {
-            if block.has_fault_as_title() {
-                all.push(block.summary().into());
-                continue;
-            }
-            // One slow operation keeps all of its dependents down.
-            for cause in &block.causes {
-                if !named.contains(&cause) {
-                    named.push(cause);
-                    all.push(cause.text.as_str().into());
-                }
-            }
-        }
-
-        if all.is_empty() {
-            all.push(self.first_fault());
-        }
-        all
-    }
-
-    /// The steps of its blocks, or else a query. It is empty once the incident has ended.
-    #[must_use]
-    pub fn next_steps(&self) -> Vec<String> {
-        let mut steps: Vec<Step> = Vec::new();
-        for step in self.blocks().iter().flat_map(|it| &it.steps) {
-            if !steps.contains(step) {
-                steps.push(step.clone());
-            }
-        }
-
-        if steps.is_empty() && self.is_open() {
-            let query = self.unavailable().next().map(|id| format!("relevo why {id}"));
-            return vec![query.unwrap_or("relevo status".into())];
-        }
-        steps.iter().map(Step::line).collect()
+    /// A lost node that could not be fenced may still serve clients.
+    fn may_be_split(&self) -> bool {
+        self.is_open()
+            && matches!(self.trigger, Trigger::NodeLost { .. })
+            && self.fencing.iter().any(|it| it.fenced_by.is_none() && it.last_failure.is_some())
     }
 
     /// The latest failure that still keeps a resource from working.

@@ -44,19 +44,6 @@ impl Due {
         std::iter::once(&self.row).chain(&self.merged).map(|row| &row.incident)
     }
 
-    /// A critical alert names all that is down, whichever incident it is about.
-    #[must_use]
-    pub fn subject(&self, cluster: &str, now_ms: i64) -> String {
-        let word = if self.severity > Severity::Info { self.severity.name() } else { "resolved" };
-        let label = format!("{} {cluster}", word.to_uppercase());
-        let incident = &self.row.incident;
-        match self.severity {
-            Severity::Critical => incident.subject(&label, self.status.outage.as_deref(), now_ms),
-            Severity::Info if incident.is_open() => incident.all_clear(&label, now_ms),
-            _ => incident.subject(&label, None, now_ms),
-        }
-    }
-
     /// The record of its successful delivery.
     #[must_use]
     pub fn attempt(&self) -> Attempt {

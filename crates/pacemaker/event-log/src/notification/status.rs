@@ -8,14 +8,13 @@ use serde::{Deserialize, Serialize};
 use super::Target;
 use crate::diagnosis::Block;
 use crate::incident::table::Row;
-use crate::incident::{Severity, present_outage};
+use crate::incident::{Severity, Unserved};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
     /// Outages first, and then the newest.
     pub blocks: Vec<Block>,
-    /// Names the services that are down, if any are.
-    pub outage: Option<String>,
+    pub unserved: Unserved,
     /// The id of the incident under which a change of the blocks is sent: the most severe and newest of the open alerts.
     pub lead: Option<String>,
 }
@@ -42,12 +41,8 @@ impl Status {
         };
         let mut blocks = blocks(&open);
         blocks.retain(|it| it.is_urgent || !target.options.is_critical_only);
-        let outage = present_outage(&Vec::from_iter(open.iter().map(|row| &row.incident)));
-        Status {
-            blocks,
-            outage: outage.map(|it| it.english),
-            lead: open.iter().find(is_alert).map(|row| row.incident.id.clone()),
-        }
+        let unserved = Unserved::of(&Vec::from_iter(open.iter().map(|row| &row.incident)));
+        Status { blocks, unserved, lead: open.iter().find(is_alert).map(|row| row.incident.id.clone()) }
     }
 
     #[must_use]

@@ -205,7 +205,7 @@ impl Outages {
             }
             (None, None) => self.end(id, None, now_ms),
             // A node whose Pacemaker has crashed keeps serving until it is lost or fenced.
-            (None, Some(problem)) if problem.reason == Reason::Unconfirmed && problem.detail.is_none() => {
+            (None, Some(problem)) if problem.reason == Reason::Unconfirmed && !problem.has_cause() => {
                 if service.outage.is_none() {
                     service.nodes.extend(problem.node.clone());
                 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use base::{NodeId, Task};
 use event_log::incident::{FenceCause, Incident, Severity, State, Trigger};
 use health::{Health, Level, Reason};
+use wording::block;
 
 use super::configuration::{Layout, Resource, ban, name, set_standby};
 use super::incident_tables::EventLogs;
@@ -135,7 +136,7 @@ impl Cluster {
         let first = self.incidents(NodeId(1));
         for id in node_ids(self.nodes) {
             if let Some(health) = self.assess(id).filter(|health| health.level != Level::Ok) {
-                return Err(format!("{} shows {}", name(id), health.summary()));
+                return Err(format!("{} shows {}", name(id), block::health_summary(&health)));
             }
             if self.incidents(id) != first {
                 return Err(format!("{} has {:?} instead of {first:?}", name(id), self.incidents(id)));

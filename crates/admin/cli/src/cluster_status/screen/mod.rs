@@ -4,11 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use base::Role;
-use event_log::diagnosis::{Form, Line};
 use event_log::history::duration;
 use event_log::incident::Incident;
 use snapshot::health::{Failover, Level, Problem, Reason, Verdict};
 use snapshot::{CheckState, Node, NodeState, Resource, Severity, Snapshot, State, Topic};
+use wording::Account;
+use wording::block::{self, Form, Line};
 
 use super::table::{Cell, Page, Style};
 
@@ -90,7 +91,7 @@ fn reference(incident: &Incident, now_ms: i64) -> String {
         format!("ended {} ago", age(incident.updated_ms, now_ms))
     };
     if !incident.is_open() && incident.has_impact() {
-        state += &format!("; {}", incident.brief(now_ms).impact);
+        state += &format!("; {}", Account(incident).brief(now_ms).impact);
     }
     format!("relevo incidents {} ({state})", incident.id)
 }
@@ -174,7 +175,9 @@ fn service_row(snapshot: &Snapshot, service: &Resource) -> [Cell; 5] {
         _ => (Style::Green, "running"),
     };
 
-    let places = if service.state == State::Unknown { &service.unclean_places } else { &service.places };
+    // Without quorum, the CIB has only the past of the other nodes.
+    let is_on_unclean_node = service.state == State::Unknown && !snapshot.lacks_quorum();
+    let places = if is_on_unclean_node { &service.unclean_places } else { &service.places };
     let nodes: Vec<String> = places
         .iter()
         .filter(|it| !is_promoted || it.role == Role::Promoted)
@@ -251,7 +254,7 @@ fn describe(page: &mut Page, topic: &Topic<'_>, now_ms: i64) {
     let label = if topic.is_warning() && !topic.is_remark { "Warning: " } else { "" };
     page.paragraph(label, style, &format!("{}.", topic.title));
 
-    for line in topic.block().lines() {
+    for line in block::lines(&topic.block()) {
         print_line(page, &line);
     }
     if let Some(incident) = topic.incident {

@@ -1,4 +1,5 @@
 use event_log::diagnosis::{Block, Step};
+use wording::block;
 
 use super::*;
 
@@ -44,7 +45,7 @@ fn a_command_is_never_broken_and_its_note_is_on_another_line() {
     let command = Step { text: format!("pcs resource cleanup {id}"), is_command: true, note };
     let advice =
         Step { text: format!("repair it, or lift the ban: pcs resource clear {id}"), ..Step::default() };
-    for line in (Block { steps: vec![command, advice], ..Block::default() }).lines() {
+    for line in block::lines(&(Block { steps: vec![command, advice], ..Block::default() })) {
         print_line(&mut page, &line);
     }
 
@@ -125,6 +126,19 @@ fn an_address_that_is_still_in_place_is_not_called_down() {
     {
         let text = screen(&cib, &Default::default());
         assert!(text.contains(&format!("vip 192.0.2.1 {state} n1")), "{text}");
+    }
+}
+
+#[test]
+fn a_node_without_quorum_does_not_say_where_a_service_runs() {
+    let lost = pair([PASSES, PASSES])
+        .replace("value='false'", "value='true'")
+        .replace("dc-uuid='1'", "dc-uuid='2'")
+        .replace("uname='n1' in_ccm='true' crmd='online'", "uname='n1' in_ccm='false' crmd='offline'");
+    for (quorum, node) in [("1", "n1"), ("0", "-")] {
+        let cib = lost.replace("have-quorum='1'", &format!("have-quorum='{quorum}'"));
+        let text = screen(&cib, &Default::default());
+        assert!(text.contains(&format!("vip 192.0.2.1 unknown {node} ")), "{text}");
     }
 }
 

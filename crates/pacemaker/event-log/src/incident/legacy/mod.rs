@@ -1,8 +1,6 @@
 //! Imports the event logs of releases 0.1.0 and 0.2.0, which derived their incidents from the log instead of storing them.
 
 mod finder;
-#[cfg(test)]
-mod tests;
 
 use std::collections::BTreeMap;
 

@@ -2,6 +2,7 @@
 
 use event_log::incident::State;
 use serde_json::{Value, json};
+use wording::{Account, Describe};
 
 use super::*;
 
@@ -28,7 +29,7 @@ fn a_change_after_a_failure_is_not_said_to_precede_it() {
     move_by_change(&mut dc, 8, "n1: standby=off");
 
     dc.run(&down(), 10);
-    assert!(dc.sent[0].row.incident.change.as_ref().unwrap().to_string().contains("standby=on"));
+    assert!(dc.sent[0].row.incident.change.as_ref().unwrap().describe().english.contains("standby=on"));
 }
 
 #[test]
@@ -77,7 +78,7 @@ fn a_start_without_quorum_has_an_unknown_downtime() {
     let mut incident = Incident::new("i".into(), 0, Trigger::Unknown);
     incident.cause = Some(crate::Problem::new(crate::Level::Down, crate::Reason::NoQuorum));
     incident.end(State::Resolved, 0);
-    assert_eq!(incident.brief(0).impact.english, "the downtime is unknown");
+    assert_eq!(Account(&incident).brief(0).impact.english, "the downtime is unknown");
 }
 
 #[test]
@@ -162,7 +163,7 @@ fn the_fencing_of_a_node_that_is_already_joining_again_is_an_incident() {
     dc.run(&pair(HEALTHY), 10);
 
     let [incident] = &dc.incidents.table().incidents()[..] else { panic!("expected one incident") };
-    assert!(incident.brief(0).cause.english.starts_with("fencing of n2 was requested"));
+    assert!(Account(incident).brief(0).cause.english.starts_with("fencing of n2 was requested"));
 }
 
 #[test]
@@ -178,7 +179,7 @@ fn a_fencing_during_standby_is_an_incident_and_explains_no_later_loss() {
 
     dc.note(loss());
     assert_eq!(dc.run(&pair(ALONE), 5), [Warning]);
-    assert_eq!(dc.sent[1].row.incident.first_fault().english, "node n2 was lost");
+    assert_eq!(Account(&dc.sent[1].row.incident).first_fault().english, "node n2 was lost");
 }
 
 #[test]
@@ -206,7 +207,7 @@ fn the_subject_of_a_lost_quorum_names_it_and_the_nodes() {
     let trigger = Trigger::NodeLost { nodes: vec!["nodo2".into(), "nodo3".into()], quorum_lost: true };
     let mut incident = Incident::new("i".into(), 0, trigger);
     incident.waits.push(event_log::incident::Wait::Quorum);
-    let subject = incident.subject("CRITICAL shop", None, 0);
+    let subject = Account(&incident).subject("CRITICAL shop", None, 0);
     assert!(subject.contains("quorum") && subject.contains("nodo2, nodo3"), "{subject}");
 }
 
@@ -241,7 +242,7 @@ fn a_lost_node_that_cannot_be_fenced_may_still_serve() {
 #[test]
 fn the_downtime_of_a_power_cut_is_unknown() {
     let incident = Incident::new("i".into(), 0, Trigger::ClusterInterrupted { node: "n1".into() });
-    assert_eq!(incident.brief(0).impact.english, "the downtime is unknown");
+    assert_eq!(Account(&incident).brief(0).impact.english, "the downtime is unknown");
 }
 
 #[test]
@@ -272,7 +273,7 @@ fn an_attribute_that_has_only_let_a_service_start_is_not_the_trigger_of_its_fail
     })));
     dc.note(operation("a", "start", "n1", Some("no space")));
     assert_eq!(dc.run(&down(), 10), [Critical]);
-    assert_eq!(dc.sent[0].row.incident.first_fault().english, "start of a failed on n1: no space");
+    assert_eq!(Account(&dc.sent[0].row.incident).first_fault().english, "start of a failed on n1: no space");
 }
 
 #[test]
@@ -295,6 +296,6 @@ fn a_new_keeper_does_not_blame_a_decision_that_its_predecessor_has_carried_out()
     dc.note(operation("a", "start", "n1", None));
     dc.run(&pair(ALONE), 10);
     let incident = &dc.sent[0].row.incident;
-    assert_eq!(incident.first_fault().english, "node n2 was lost");
+    assert_eq!(Account(incident).first_fault().english, "node n2 was lost");
     assert_eq!(incident.decisions, []);
 }

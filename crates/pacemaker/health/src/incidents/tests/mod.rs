@@ -8,6 +8,7 @@ mod silences;
 
 use event_log::incident::Severity::{self, Critical, Info, Warning};
 use event_log::notification::{Channel, Options};
+use wording::{Account, Describe};
 
 use super::*;
 use crate::tests::{
@@ -101,14 +102,14 @@ impl Dc {
     /// The impact, the first fault and the place of the incident in the last message.
     fn last_news(&self) -> String {
         let incident = &self.sent.last().unwrap().row.incident;
-        let brief = incident.brief(self.now.wall_ms);
-        format!("{} | {} | {}", brief.impact, incident.first_fault(), brief.place)
+        let brief = Account(incident).brief(self.now.wall_ms);
+        format!("{} | {} | {}", brief.impact, Account(incident).first_fault(), brief.place)
     }
 
     #[track_caller]
     fn assert_report_has(&self, parts: &[&str]) {
-        let report =
-            self.sent.last().unwrap().row.incident.report(&[], self.now.wall_ms, &|ms| ms.to_string());
+        let report = Account(&self.sent.last().unwrap().row.incident)
+            .report(&[], self.now.wall_ms, &|ms| ms.to_string());
         assert!(parts.iter().all(|part| report.contains(part)), "{report}");
     }
 
@@ -255,7 +256,7 @@ fn a_lost_node_in_maintenance_is_the_trigger_of_the_outage_that_it_causes() {
 
     dc.note(loss_of_holder());
     dc.run(&withdrawn(ALONE), 10);
-    assert_eq!(dc.sent[0].row.incident.first_fault().english, "node n2 was lost");
+    assert_eq!(Account(&dc.sent[0].row.incident).first_fault().english, "node n2 was lost");
 }
 
 #[test]
@@ -268,7 +269,7 @@ fn a_power_loss_of_all_nodes_is_sent_once_they_have_quorum_again() {
 
     let incident = &dc.sent[0].row.incident;
     assert_eq!(incident.trigger, Trigger::ClusterInterrupted { node: "n1".into() });
-    assert_eq!(incident.brief(0).impact.english, "the downtime is unknown");
+    assert_eq!(Account(incident).brief(0).impact.english, "the downtime is unknown");
 
     dc.restart();
     assert_eq!(dc.run(&pair(HEALTHY), 30), []);
@@ -574,7 +575,10 @@ fn a_replica_that_cannot_take_over_is_reported_with_the_cause() {
         "<meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/></meta_attributes>";
     let clone = format!("<clone id='c'>{promotable}{}</clone>", primitive("a", ""));
     let summary = |replica, log: &[Entry]| {
-        health(&with_attribute(&cib(&clone, "", ["a:promote:0", replica]), "master-a", "10"), log).summary()
+        crate::tests::summary(&health(
+            &with_attribute(&cib(&clone, "", ["a:promote:0", replica]), "master-a", "10"),
+            log,
+        ))
     };
 
     let log = [operation("a", "start", "n2", Some("corrupt")), operation("a", "start", "n2", None)];
@@ -601,7 +605,7 @@ fn a_failed_restart_names_its_change_although_the_start_was_scheduled_again() {
     }
     dc.note(operation("a", "start", "n1", Some("bad port")));
     dc.run(&down(), 10);
-    assert!(dc.sent[0].row.incident.change.as_ref().unwrap().to_string().contains("port=x"));
+    assert!(dc.sent[0].row.incident.change.as_ref().unwrap().describe().english.contains("port=x"));
 }
 
 #[test]
@@ -682,7 +686,7 @@ fn a_slow_move_names_the_operation_in_progress() {
 
     let mut dc = Dc::new(Options::default());
     assert_eq!(dc.run(&stopping, 40), [Critical]);
-    let cause = dc.sent[0].row.incident.brief(0).cause.english;
+    let cause = Account(&dc.sent[0].row.incident).brief(0).cause.english;
     assert_eq!(cause.matches("stop of fs in progress on n1").count(), 1, "{cause}");
     assert!(!cause.contains("being started"));
 }

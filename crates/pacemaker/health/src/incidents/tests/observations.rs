@@ -1,5 +1,7 @@
 //! Tests that an incident names only the impact that was observed.
 
+use wording::Account;
+
 use super::*;
 use crate::{Level, Problem, Reason};
 
@@ -27,7 +29,7 @@ const PASSES: &[(&str, &str)] = &[("a-check", "1000")];
 const FAILS: &[(&str, &str)] = &[("a-check", "0"), ("a-check-reason", "Permission denied")];
 
 fn impact(dc: &Dc) -> String {
-    dc.sent.last().unwrap().row.incident.brief(dc.now.wall_ms).impact.english
+    Account(&dc.sent.last().unwrap().row.incident).brief(dc.now.wall_ms).impact.english
 }
 
 #[test]
@@ -121,7 +123,7 @@ fn a_split_names_every_service_that_has_run_twice() {
 
     let united = crate::incidents::splits::unite(&side("n1", "n2"), &successor);
     assert_eq!(
-        united.incident.brief(1_000).impact.english,
+        Account(&united.incident).brief(1_000).impact.english,
         "db was found promoted and fs, app, ip, mail were found active on n1 and n2 at the same time"
     );
 }
@@ -145,7 +147,7 @@ fn a_subject_omits_a_cause_of_which_little_would_fit() {
     let mut dc = Dc::new(Options::default());
     dc.run(&address([&contested, PASSES]), 15);
     assert_eq!(
-        dc.sent[0].row.incident.subject("WARNING shop", None, 0),
+        Account(&dc.sent[0].row.incident).subject("WARNING shop", None, 0),
         "WARNING shop: the check of a failed on n1"
     );
 }
@@ -164,11 +166,11 @@ fn the_end_of_a_split_says_which_copies_remain() {
     incident.end(event_log::incident::State::Resolved, 0);
 
     assert_eq!(
-        incident.brief(0).place.english,
+        Account(&incident).brief(0).place.english,
         "db is now promoted only on nodo1; app, fs now run only on nodo2"
     );
     assert_eq!(
-        incident.subject("RESOLVED shop", None, 0),
+        Account(&incident).subject("RESOLVED shop", None, 0),
         "RESOLVED shop: app, db, fs were found on several nodes at the same time"
     );
 }

@@ -116,6 +116,6 @@ fn the_all_clear_of_a_pager_is_about_the_outage_and_not_the_warning_that_remains
     }
     assert_eq!(run_recovered(&mut dc, 30), [Info]);
 
-    let subject = dc.sent[1].subject("shop", dc.now.wall_ms);
+    let subject = wording::alert::subject(&dc.sent[1], "shop", dc.now.wall_ms);
     assert!(subject.starts_with("RESOLVED shop: a was down for"), "{subject}");
 }

@@ -30,7 +30,7 @@ fn a_further_outage_in_the_same_group_gets_a_new_id_and_each_id_one_end() {
     dc.note(operation("a", "monitor", "n1", Some("dead")));
     assert_eq!(dc.run(&group(&["a", "b"], ""), 4), [Critical]);
     assert_eq!(ids(&dc).len(), 2);
-    assert!(dc.sent[1].subject("shop", 0).starts_with("CRITICAL shop: a, b are down"));
+    assert!(wording::alert::subject(&dc.sent[1], "shop", 0).starts_with("CRITICAL shop: a, b are down"));
 
     assert_eq!(dc.run(&group(&[], "a:start:0 b:start:0"), 30), [Info, Info]);
     assert_ne!(dc.sent[2].row.incident.id, dc.sent[3].row.incident.id);

@@ -1,5 +1,7 @@
 //! Tests of when an open alert is sent again, and of what it then says.
 
+use wording::Account;
+
 use super::*;
 use crate::{Level, Problem, Reason};
 
@@ -28,11 +30,12 @@ fn an_alert_follows_its_remedies_and_forgets_a_repaired_fault() {
     dc.hand_over();
     assert_eq!(fail_checks(&mut dc, &["n3"], 20), [Warning]);
     let incident = &dc.sent[2].row.incident;
-    let alert = format!("{} {:?}", incident.subject("WARNING shop", None, 0), incident.brief(0));
+    let alert =
+        format!("{} {:?}", Account(incident).subject("WARNING shop", None, 0), Account(incident).brief(0));
     assert!(alert.contains("failed on n3") && !alert.contains("n2"), "{alert}");
 
     assert_eq!(fail_checks(&mut dc, &[], 20), [Info]);
-    assert!(dc.sent[3].row.incident.brief(0).cause.english.contains("failed on n2"));
+    assert!(Account(&dc.sent[3].row.incident).brief(0).cause.english.contains("failed on n2"));
 }
 
 #[test]
@@ -59,7 +62,7 @@ fn a_page_that_says_to_wait_is_followed_by_one_with_the_repair() {
         dc.incidents.handle_health(dc.now, Some(health));
         assert_eq!(dc.wait(20), expected, "{remedy}");
     }
-    assert_eq!(dc.sent[1].row.incident.brief(0).next.unwrap(), "repair");
+    assert_eq!(Account(&dc.sent[1].row.incident).brief(0).next.unwrap(), "repair");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use event_log::diagnosis;
 use event_log::incident::Severity;
 use event_log::notification::Due;
 use health::{Level, Origin, Reason};
+use wording::{Account, block};
 
 use super::faults::{Fault, Kind};
 use crate::cluster::Cluster;
@@ -39,8 +40,8 @@ impl Block {
     fn read(block: &diagnosis::Block) -> Block {
         let mut lines = vec![block.title.to_string()];
         lines.extend(block.causes.iter().map(|it| it.text.clone()));
-        lines.extend(block.last_resort.iter().map(diagnosis::Step::line));
-        Block { text: lines.join(" | "), steps: block.steps.iter().map(diagnosis::Step::line).collect() }
+        lines.extend(block.last_resort.iter().map(block::step_line));
+        Block { text: lines.join(" | "), steps: block.steps.iter().map(block::step_line).collect() }
     }
 }
 
@@ -59,7 +60,8 @@ impl Cluster {
     pub(super) fn status(&self, id: NodeId) -> Result<Status, String> {
         let snapshot = self.snapshot(id).ok_or("no status")?;
         let blocks = snapshot.digest().iter().map(|topic| Block::read(&topic.block())).collect();
-        let faults = snapshot.health.blocks_of(|it| it.origin == Origin::Fault || it.is_missing_node());
+        let faults =
+            block::of_health(&snapshot.health, |it| it.origin == Origin::Fault || it.is_missing_node());
         let is_only_flapping =
             snapshot.health.problems.iter().all(|it| matches!(it.reason, Reason::Flapping { .. }));
         let idle =
@@ -87,14 +89,15 @@ impl Cluster {
         let last = self.messages().next_back();
         if let Some(due) = last.filter(|it| it.row.incident.is_open()) {
             let incident = &due.row.incident;
-            let subject = due.subject("", incident.updated_ms);
-            let text = format!("{subject} | {}", incident.brief(incident.updated_ms).place);
+            let subject = wording::alert::subject(due, "", incident.updated_ms);
+            let text = format!("{subject} | {}", Account(incident).brief(incident.updated_ms).place);
             let head = Block { text, steps: Vec::new() };
             self.judge_blame(&head).map_err(|problem| format!("the last alert {problem}: {head:?}"))?;
         }
 
         let sent = last.map_or(&[][..], |due| &due.status.blocks);
-        let page = last.filter(|it| it.severity == Severity::Critical).map(|it| it.subject("", 0));
+        let page =
+            last.filter(|it| it.severity == Severity::Critical).map(|it| wording::alert::subject(it, "", 0));
         for id in self.live_nodes() {
             let status = self.status(id)?;
             let verdict = self

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use base::NodeId;
 use event_log::incident::{Severity, State};
+use wording::Account;
 
 use super::{ADDRESS, DATABASE, GROUP, SETTLING, play};
 use crate::cluster::configuration::{Layout, Resource, name};
@@ -65,13 +66,13 @@ impl Cluster {
         let messages = &self.event_logs.as_ref().ok_or("no event logs")?.messages;
         let keys: BTreeSet<&str> = messages.iter().map(|due| due.row.incident.id.as_str()).collect();
         let ends = messages.iter().filter(|due| due.severity == Severity::Info);
-        let headlines: Vec<String> = ends.map(|due| due.row.incident.headline(0)).collect();
+        let headlines: Vec<String> = ends.map(|due| Account(&due.row.incident).headline(0)).collect();
         match &headlines[..] {
             [only] if keys.len() == 1 && only.contains("active on n1 and n2") => {}
             _ => return Err(format!("the alerts {keys:?} have ended with {headlines:?}")),
         }
 
-        let place = messages.last().ok_or("no message")?.row.incident.brief(0).place.english;
+        let place = Account(&messages.last().ok_or("no message")?.row.incident).brief(0).place.english;
         let holder = self.hosts.values().find(|host| host.active.contains(&service)).ok_or("no service")?;
         let verb = if has_data { "is now promoted" } else { "now runs" };
         if !place.contains(&format!("{verb} only on {}", name(holder.id))) {
@@ -93,7 +94,7 @@ impl Cluster {
 
         let messages = &self.event_logs.as_ref().ok_or("no event logs")?.messages;
         match messages.last() {
-            Some(due) if due.row.incident.headline(0).contains(RISK) => Ok(()),
+            Some(due) if Account(&due.row.incident).headline(0).contains(RISK) => Ok(()),
             last => Err(format!("with two primaries, the last message is {last:?}")),
         }
     }

@@ -1,20 +1,16 @@
 //! An incident in the four parts that every screen and message shows.
 
-use std::collections::BTreeMap;
-
 use base::{Text, text};
+use event_log::health::{Origin, Problem, Reason};
+use event_log::incident::{Failure, Trigger, Wait};
+use event_log::one_line;
 
-use super::{Bound, Failure, Incident, Place, Trigger, Wait};
-use crate::diagnosis::Block;
-use crate::health::{Origin, Problem, Reason};
-use crate::history::duration;
-use crate::one_line;
+use super::Account;
+use crate::{Describe, NAMED_MAX, Services, block, problem};
 
 const SUBJECT_CHARS_MAX: usize = 80;
 /// The beginning of a cause is of no use in a subject unless this much of it fits.
 const CUT_CAUSE_CHARS_MIN: usize = 40;
-/// The most services, causes or locations that a sentence names.
-pub(super) const NAMED_MAX: usize = 3;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Brief {
@@ -25,47 +21,6 @@ pub struct Brief {
     pub place: Text,
     /// `None` once the incident has ended.
     pub next: Option<String>,
-}
-
-impl Bound {
-    #[must_use]
-    pub fn qualify(self, time_ms: u64) -> Text {
-        let time = duration(time_ms);
-        match self {
-            Bound::Exact => time.into(),
-            Bound::AtMost => text!("up to {time}", "{time} como máximo"),
-            Bound::AtLeast => text!("at least {time}", "al menos {time}"),
-        }
-    }
-}
-
-/// The ids of services. If they are too many to list, the members of each group are counted under its name.
-pub fn name_services<'a>(
-    ids: impl IntoIterator<Item = &'a str>,
-    place_of: impl Fn(&str) -> Option<&'a Place>,
-) -> Text {
-    let ids = Vec::from_iter(ids);
-    if ids.len() <= NAMED_MAX {
-        return Text::list(&ids);
-    }
-
-    let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for id in ids {
-        groups.entry(place_of(id).and_then(|it| it.group.as_deref()).unwrap_or(id)).or_default().push(id);
-    }
-    let mut names: Vec<Text> = Vec::new();
-    for (group, members) in groups {
-        let count = members.len();
-        names.push(match members[..] {
-            [id] => id.into(),
-            _ => text!("{count} services of {group}", "{count} servicios de {group}"),
-        });
-    }
-
-    Text {
-        english: Text::list(&Vec::from_iter(names.iter().map(|it| &it.english))).english,
-        spanish: Text::list(&Vec::from_iter(names.iter().map(|it| &it.spanish))).spanish,
-    }
 }
 
 fn explained(problem: &Problem) -> Text {
@@ -82,7 +37,7 @@ fn without_quorum(lost: &[String]) -> ShortCause {
     ShortCause { node: None, words: format!("no quorum without {}", lost.join(", ")) }
 }
 
-impl Incident {
+impl Account<'_> {
     #[must_use]
     pub fn brief(&self, now_ms: i64) -> Brief {
         let mut place = self.location();
@@ -116,7 +71,7 @@ impl Incident {
     /// Whether its impact is the title of its first block, with which its causes begin.
     fn is_titled_by_fault(&self, now_ms: i64) -> bool {
         self.measured_impact(now_ms).is_none()
-            && self.own_blocks().first().is_some_and(Block::has_fault_as_title)
+            && self.own_blocks().first().is_some_and(block::has_fault_as_title)
     }
 
     /// The headline as the subject of a message. `outage` names all that is down in the cluster, and replaces this incident's own
@@ -227,21 +182,21 @@ impl Incident {
     fn short_problem(&self, problem: &Problem) -> Option<ShortCause> {
         if problem.resource.is_some() {
             let node = problem.node.clone().filter(|_| problem.is_failed_check());
-            return Some(ShortCause { node, words: problem.detail.clone()? });
+            return Some(ShortCause { node, words: problem::detail(problem)?.english });
         }
 
         let fenced =
             self.fencing.iter().find(|it| Some(&it.node) == problem.node.as_ref() && it.fenced_by.is_some());
         let words = match fenced {
             Some(fencing) if problem.reason == Reason::NodeOffline => format!("{} was fenced", fencing.node),
-            _ => problem.summary().english,
+            _ => problem::summary(problem).english,
         };
         Some(ShortCause { node: None, words })
     }
 
     /// The names, and in English the verb that agrees with them. The Spanish sentences need none.
     pub(super) fn with_verb(&self, names: &[impl AsRef<str>], singular: &str, plural: &str) -> Text {
-        let list = name_services(names.iter().map(AsRef::as_ref), |id| self.places.get(id));
+        let list = Services::new(names.iter().map(AsRef::as_ref), |id| self.places.get(id)).describe();
         let verb = if names.len() == 1 { singular } else { plural };
         text!("{list} {verb}", "{list:#}")
     }

@@ -3,25 +3,32 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::{Text, text};
+use event_log::health::{Level, Problem, Reason};
+use event_log::history::{Outage, downtimes_ms, duration};
+use event_log::incident::{Bound, State, Trigger, Unserved, Verdict};
 
-use super::{Bound, Incident, Place, State, Trigger, Verdict, Wait, name_services};
-use crate::health::{Level, Problem, Reason, found_twice};
-use crate::history::{Outage, downtimes_ms, duration};
+use super::{Account, terms};
+use crate::problem::{self, found_twice};
+use crate::{Describe, Services};
 
 /// Downtimes that differ by less than this are given as one.
 const ALIKE_MS: u64 = 500;
 /// A service is named apart if it was down for less than half as long as another, and for at least this much less.
 const MUCH_LESS_MS: u64 = 10_000;
 
-/// Names the services that do not serve, each with its verdict; `None` if there are none.
-pub fn describe_outage<'a>(
-    verdicts: &BTreeMap<&'a str, Verdict>,
-    place_of: impl Fn(&str) -> Option<&'a Place>,
-) -> Option<Text> {
+/// Names what is down now, each service with its verdict; `None` if nothing is.
+#[must_use]
+pub fn present_outage(unserved: &Unserved) -> Option<Text> {
+    let Unserved { verdicts, places, lacks_quorum } = unserved;
+    if verdicts.is_empty() {
+        return lacks_quorum.then(|| text!("services may be down", "los servicios pueden estar caídos"));
+    }
+
     let with = |wanted: &[Verdict]| {
-        let ids = Vec::from_iter(verdicts.iter().filter(|(_, it)| wanted.contains(it)).map(|(id, _)| *id));
+        let ids =
+            Vec::from_iter(verdicts.iter().filter(|(_, it)| wanted.contains(it)).map(|(id, _)| id.as_str()));
         let verb = if ids.len() == 1 { "is" } else { "are" };
-        (!ids.is_empty()).then(|| (name_services(ids, &place_of), verb))
+        (!ids.is_empty()).then(|| (Services::new(ids, |id| places.get(id)).describe(), verb))
     };
 
     let mut parts = Vec::new();
@@ -40,18 +47,7 @@ pub fn describe_outage<'a>(
     parts.into_iter().reduce(|list, next| text!("{list}, and {next}", "{list:#}, y {next:#}"))
 }
 
-/// What is down now in any of these incidents.
-#[must_use]
-pub fn present_outage(incidents: &[&Incident]) -> Option<Text> {
-    let verdicts = incidents.iter().flat_map(|it| it.verdicts()).collect();
-    let outage = describe_outage(&verdicts, |id| incidents.iter().find_map(|it| it.places.get(id)));
-
-    // A partition that has just lost quorum may still be stopping its services.
-    let lacks_quorum = incidents.iter().any(|it| it.waits.contains(&Wait::Quorum));
-    outage.or(lacks_quorum.then(|| text!("services may be down", "los servicios pueden estar caídos")))
-}
-
-impl Incident {
+impl Account<'_> {
     pub(super) fn impact(&self, now_ms: i64) -> Text {
         let Some(ending) = self.ending_without_repair() else { return self.observed_impact(now_ms) };
         if !self.has_impact() {
@@ -90,13 +86,13 @@ impl Incident {
     /// Without a measurement, it is the title of the status. Nothing is inferred.
     fn observed_impact(&self, now_ms: i64) -> Text {
         let title = || self.own_blocks().first().map(|it| it.title.clone());
-        let hidden = || self.problems.first().map(Problem::summary);
+        let hidden = || self.problems.first().map(problem::summary);
         self.measured_impact(now_ms).or_else(title).or_else(hidden).unwrap_or_default()
     }
 
     /// What the incident itself has observed of its services; `None` if the status has more to say.
     pub(super) fn measured_impact(&self, now_ms: i64) -> Option<Text> {
-        if let Some(outage) = present_outage(&[self]) {
+        if let Some(outage) = present_outage(&Unserved::of(&[self])) {
             return Some(outage);
         }
         if self.may_affect_clients() {
@@ -140,7 +136,7 @@ impl Incident {
         let sentences =
             by_nodes.iter().map(|(nodes, (promoted, active))| found_twice(promoted, active, nodes));
         let all = sentences.reduce(|list, next| text!("{list}; {next}", "{list:#}; {next:#}"));
-        all.or_else(|| self.duplicates.first().map(Problem::summary))
+        all.or_else(|| self.duplicates.first().map(problem::summary))
     }
 
     /// The downtime, unless it is no longer the news: after a later outage, or once its cause has been repaired.
@@ -152,8 +148,9 @@ impl Incident {
 
     /// Whether the impact is a downtime that has ended.
     pub(super) fn is_titled_by_downtime(&self, now_ms: i64) -> bool {
-        let has_other_impact =
-            present_outage(&[self]).is_some() || self.may_affect_clients() || !self.duplicates.is_empty();
+        let has_other_impact = present_outage(&Unserved::of(&[self])).is_some()
+            || self.may_affect_clients()
+            || !self.duplicates.is_empty();
         !has_other_impact && self.recent_downtime(now_ms).is_some()
     }
 
@@ -168,31 +165,6 @@ impl Incident {
         })
     }
 
-    /// The services that do not work now, whether or not their downtime is being measured.
-    fn verdicts(&self) -> impl Iterator<Item = (&str, Verdict)> {
-        let troubled =
-            self.problems.iter().filter(|it| it.level > Level::Degraded && it.reason != Reason::Unmonitored);
-        let idle = troubled
-            .filter_map(|it| it.resource.as_deref())
-            .filter(|id| self.places.get(*id).is_some_and(|it| it.verdict() != Verdict::Serving));
-
-        self.unavailable().chain(idle).map(|id| {
-            let place = self.places.get(id);
-            // An address that is in place serves nobody while the service behind it is down.
-            let verdict = place.map(|it| self.verdict(it)).filter(|it| *it != Verdict::Serving);
-            (id, verdict.unwrap_or(Verdict::Down))
-        })
-    }
-
-    /// A partition without quorum, or a lost node that could not be fenced, may have started what is stopped here.
-    pub(super) fn verdict(&self, place: &Place) -> Verdict {
-        match place.verdict() {
-            Verdict::Down | Verdict::Unconfirmed if self.waits.contains(&Wait::Quorum) => Verdict::NotKnown,
-            Verdict::Down if self.may_be_split() => Verdict::NotKnown,
-            verdict => verdict,
-        }
-    }
-
     /// Whether a present problem matters more than a downtime that has ended.
     fn may_affect_clients(&self) -> bool {
         let is_contested = self.places.values().any(|it| it.is_contested);
@@ -200,13 +172,6 @@ impl Incident {
             let is_flapping = matches!(it.reason, Reason::Flapping { .. });
             it.level > Level::Degraded || it.is_possible_split() || is_flapping || is_contested
         })
-    }
-
-    /// A lost node that could not be fenced may still serve clients.
-    fn may_be_split(&self) -> bool {
-        self.is_open()
-            && matches!(self.trigger, Trigger::NodeLost { .. })
-            && self.fencing.iter().any(|it| it.fenced_by.is_none() && it.last_failure.is_some())
     }
 
     fn has_unknown_downtime(&self) -> bool {
@@ -271,7 +236,7 @@ impl Incident {
             own_ms < longest_ms / 2 && longest_ms - own_ms >= MUCH_LESS_MS
         });
         let names = self.with_verb(&long, "was", "were");
-        let time = bound.qualify(*longest_ms);
+        let time = terms::downtime(bound, *longest_ms);
         let longest = text!("{names} down for {time}", "{names:#} sin servicio durante {time:#}");
         if brief.is_empty() {
             return Some(longest);

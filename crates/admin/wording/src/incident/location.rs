@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 
 use base::{Text, text};
+use event_log::health::Reason;
+use event_log::incident::{Place, Verdict};
 
-use super::brief::NAMED_MAX;
-use super::{Incident, Place, Verdict};
-use crate::health::{Reason, not_known};
+use super::Account;
+use crate::NAMED_MAX;
+use crate::problem::not_known;
 
 /// Earlier variants matter more.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,7 +37,7 @@ enum Whereabouts<'a> {
     },
 }
 
-impl Incident {
+impl Account<'_> {
     /// One statement for each location. The services that do not work come first, and then the addresses.
     pub(super) fn location(&self) -> Text {
         let mut groups: BTreeMap<Whereabouts<'_>, Vec<(&String, &Place)>> = BTreeMap::new();

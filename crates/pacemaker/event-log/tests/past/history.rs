@@ -1,5 +1,8 @@
-use super::*;
-use crate::Active;
+use std::collections::BTreeMap;
+
+use event_log::history::*;
+use event_log::incident::Incident;
+use event_log::{Active, Entry, Event};
 
 /// Builds a log from lines such as `5000 start vip n1 30`. A leading `+` marks an entry that a peer supplied, and
 /// `#ID` may follow the time.
@@ -92,7 +95,11 @@ fn a_node_failure_has_phases_and_downtime() {
         [(Phase::Detection, 3_000), (Phase::Fencing, 20_000), (Phase::Stop, 400), (Phase::Start, 2_100)];
     assert_eq!(phases(failover), expected);
     assert_eq!(
-        (failover.downtime(100_000).english, failover.is_recovered(), failover.outages.len()),
+        (
+            wording::incident::longest_downtime(failover, 100_000).english,
+            failover.is_recovered(),
+            failover.outages.len()
+        ),
         ("24 s".into(), true, 2)
     );
     let runs: Vec<_> = history.resources["vip"]
@@ -257,7 +264,7 @@ fn durations_have_two_units() {
 
 /// The history of a log of an earlier release.
 pub(crate) fn derived(entries: &[Entry], current: Option<&BTreeMap<String, Current>>) -> History {
-    let rows = crate::incident::legacy::import(entries, current.is_some()).rows;
+    let rows = event_log::incident::legacy::import(entries, current.is_some()).rows;
     History::new(entries, &rows.into_iter().map(|row| row.incident).collect::<Vec<_>>(), current)
 }
 
@@ -275,7 +282,7 @@ fn the_time_since_the_last_passed_monitor_is_not_uptime() {
     ));
     let figures = derived(&entries, None).summary(Interval { from_ms: 0, to_ms: 57_000 }).resources.remove(0);
     assert_eq!([figures.up_ms, figures.down_ms, figures.unknown_ms], [30_000, 2_000, 25_000]);
-    assert_eq!(figures.downtime().english, "up to 27 s");
+    assert_eq!(wording::incident::total_downtime(&figures).english, "up to 27 s");
 }
 
 #[test]
@@ -283,7 +290,7 @@ fn the_availability_has_the_downtime_that_the_incident_has_measured() {
     let entries = log("0 started n1; 1000 start vip n1 0; 10000 monitor! vip n1 0; 14000 start vip n1 0");
     let current = [("vip".to_string(), on(&[("n1", false)]))].into();
     let downtime_ms = |is_unobserved| {
-        let mut incident = Incident::new("i".into(), 10_000, crate::incident::Trigger::Unknown);
+        let mut incident = Incident::new("i".into(), 10_000, event_log::incident::Trigger::Unknown);
         incident.outages.push(Outage {
             resource: "vip".into(),
             from_node: "n1".into(),

@@ -1,14 +1,20 @@
-use super::*;
-use crate::history::tests::{derived, log};
-use crate::history::{Interval, Phase};
-use crate::incident::*;
+use event_log::Entry;
+use event_log::history::{Interval, Phase};
+use event_log::incident::table::Subject;
+use event_log::incident::*;
+use wording::Account;
+
+use crate::history::{derived, log};
 
 fn find(entries: &[Entry], is_running: bool) -> Vec<Incident> {
-    rows(entries, is_running).into_iter().map(|row| row.incident).collect()
+    legacy::import(entries, is_running).rows.into_iter().map(|row| row.incident).collect()
 }
 
 fn headlines(text: &str) -> Vec<String> {
-    find(&log(text), true).iter().map(|it| format!("{} {}", it.state, it.headline(100_000))).collect()
+    find(&log(text), true)
+        .iter()
+        .map(|it| format!("{} {}", it.state, Account(it).headline(100_000)))
+        .collect()
 }
 
 const DECISION: &str = "json {'event':'decided','occasion':{'kind':'failure'},'unclean':['n1'],'actions':[\
@@ -24,14 +30,17 @@ fn a_failed_stop_its_fencing_and_the_recovery_are_one_incident_in_any_order_of_a
     {
         let begun = format!("0 start db n1 0; 1000 {first}; 1000 {second}; 1000 {third}; 30000 lost n1 3000");
         assert_eq!(headlines(&begun), ["open db is down: stop of db failed on n1: error"]);
-        assert_eq!(find(&log(&begun), true)[0].brief(0).next.unwrap(), "relevo why db");
+        assert_eq!(Account(&find(&log(&begun), true)[0]).brief(0).next.unwrap(), "relevo why db");
         let entries = log(&format!(
             "{begun}; 40000 fenced n1; 40100 stop app n2 0; 40200 stop other n2 0; 41000 start db n2 0; 42000 start app n2 0"
         ));
         let [incident] = &find(&entries, true)[..] else { panic!("{entries:?}") };
-        assert_eq!(incident.brief(50_000).impact.english, "db was down for up to 40 s, and app for less");
+        assert_eq!(
+            Account(incident).brief(50_000).impact.english,
+            "db was down for up to 40 s, and app for less"
+        );
         assert_eq!(incident.fencing[0].cause, FenceCause::Scheduler { reason: "db failed there".into() });
-        let report = incident.report(&entries, 50_000, &|ms| ms.to_string());
+        let report = Account(incident).report(&entries, 50_000, &|ms| ms.to_string());
         assert!(report.contains("30000 n1 was lost after its fencing had been requested"), "{report}");
         assert!(report.contains("; not running for 40 s"), "{report}");
     }
@@ -98,9 +107,8 @@ fn the_wait_for_a_repair_is_part_of_no_phase() {
 
 #[test]
 fn the_log_of_a_former_release_has_incidents() {
-    let entries = crate::in_order(
-        include_str!("../../../tests/stored/story.jsonl").lines().filter_map(Entry::read).collect(),
-    );
+    let entries =
+        event_log::in_order(include_str!("../stored/story.jsonl").lines().filter_map(Entry::read).collect());
     let is_loss = |it: &Incident| matches!(&it.trigger, Trigger::NodeLost { nodes, .. } if nodes == &["n2"]);
     assert!(find(&entries, true).iter().any(is_loss));
 }
@@ -172,7 +180,7 @@ fn incidents_without_a_logged_id_keep_theirs() {
             r#"OperationFailed { resource: "a", operation: "start", node: "n'1", reason: "error" }"#,
         ),
     ] {
-        assert_eq!(only(&format!("7 {event}")).id, crate::short_id(&format!("7 {hashed}")));
+        assert_eq!(only(&format!("7 {event}")).id, event_log::short_id(&format!("7 {hashed}")));
     }
 }
 
@@ -211,8 +219,8 @@ fn a_crash_is_not_resolved_before_the_dc_has_reported() {
 #[test]
 fn an_open_incident_keeps_its_id_and_what_was_sent() {
     let sent = "13000 json {'event':'notified','incident':'i','target':'t','open':true,'failure':null}";
-    let [row] = &rows(&log(&format!("{OPENED}; {sent}")), true)[..] else { panic!() };
+    let [row] = &legacy::import(&log(&format!("{OPENED}; {sent}")), true).rows[..] else { panic!() };
     assert_eq!((&*row.incident.id, row.deliveries["t"].sent), ("i", Some(Severity::Critical)));
-    assert_eq!(attempts(&log(sent))["t"].0, 13_000);
+    assert_eq!(legacy::import(&log(sent), true).attempts["t"].0, 13_000);
     assert!(row.has(&Subject::Resource("a".into())));
 }

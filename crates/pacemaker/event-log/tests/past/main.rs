@@ -1,0 +1,4 @@
+//! What the event log says about the past.
+
+mod history;
+mod import;
