@@ -52,6 +52,8 @@ pub struct Answer {
     pub wanted_on: Option<String>,
     pub wanted_role: &'static str,
     pub outlook: Outlook,
+    /// Maintenance has suspended its monitors, so it may have stopped since.
+    pub is_unmonitored: bool,
     /// Reasons that apply on all nodes.
     pub reasons: Vec<Reason>,
     pub nodes: Vec<Place>,
@@ -279,6 +281,7 @@ fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
         wanted_on: target_node(schedule, primitive).map(name),
         wanted_role: schedule.plan.next_role(primitive).as_str(),
         outlook: outlook(schedule, primitive),
+        is_unmonitored: observed.maintenance,
         reasons: conditions::of_resource(schedule, primitive),
         nodes: state.config.node_order.iter().copied().map(place).collect(),
         actions: Vec::new(),

@@ -74,6 +74,7 @@ fn state_and_plan(answer: &Answer) -> String {
             format!("was active on {node}, whose connection has failed,")
         }
         [node] if answer.outlook == Outlook::Recovery => format!("has failed on {node}"),
+        [node] if answer.is_unmonitored => format!("was active on {node} when it was last monitored,"),
         [node] if answer.role == "Promoted" => format!("is promoted on {node}"),
         [node] => format!("is running on {node}"),
         several => format!("is active on multiple nodes ({})", several.join(", ")),
@@ -346,6 +347,7 @@ mod tests {
             wanted_on: Some("n2".into()),
             wanted_role: "Started",
             outlook: Outlook::Normal,
+            is_unmonitored: false,
             reasons: vec![Reason::new(
                 "fencing",
                 ReasonKind::WaitsForFencing { node: "n1".into(), through: None },
@@ -419,5 +421,28 @@ mod tests {
             text.lines().any(|line| line.starts_with("  Cannot be promoted:") && line.contains("disk")),
             "{text}"
         );
+    }
+
+    #[test]
+    fn a_resource_without_monitors_is_not_said_to_be_running() {
+        let agent = "id='a' class='ocf' provider='pacemaker' type='Dummy'";
+        for (name, value, state) in [
+            ("maintenance", "true", "was active on n1 when it was last monitored,"),
+            ("is-managed", "false", "is running on n1"),
+        ] {
+            let cib = format!(
+                "<cib validate-with='pacemaker-3.9' have-quorum='1' dc-uuid='1'><configuration><crm_config/>\
+                 <nodes><node id='1' uname='n1'/></nodes><resources><primitive {agent}><meta_attributes id='m'>\
+                 <nvpair id='p' name='{name}' value='{value}'/></meta_attributes></primitive></resources><constraints/>\
+                 </configuration><status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' \
+                 expected='member'><lrm id='1'><lrm_resources><lrm_resource {agent}><lrm_rsc_op id='a_last_0' \
+                 operation='start' interval='0' call-id='5' rc-code='0' op-status='0' transition-key='1:1:0:x'/>\
+                 </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+            );
+            let schedule =
+                scheduler::schedule(xml::Document::parse(&cib).unwrap(), &Default::default()).unwrap();
+            let text = headline(&crate::why::explain(&schedule, "a").unwrap()[0]);
+            assert!(text.ends_with(&format!("{state} and is not under cluster control.")), "{text}");
+        }
     }
 }
