@@ -295,6 +295,14 @@ impl Incidents {
         }
     }
 
+    /// A test message from this node has reached the target, so its last failure no longer describes it.
+    pub fn handle_passed_test(&mut self, target: &str) {
+        if self.table.attempts.get(target).is_some_and(|(_, attempt)| attempt.failure.is_some()) {
+            self.table.attempts.remove(target);
+            self.has_changed = true;
+        }
+    }
+
     /// Takes each entry of the event log as it happens.
     pub fn handle_event(&mut self, now: Now, entry: Entry) {
         self.set_time(now);

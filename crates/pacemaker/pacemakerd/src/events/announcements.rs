@@ -71,7 +71,9 @@ pub fn channel() -> Result<(Announcer, Announcements), sys::Errno> {
 impl Daemon {
     /// Call once per iteration of the event loop.
     pub(crate) fn follow_health(&mut self) {
-        self.notifier.follow(&self.pacemaker);
+        if let Some(target) = self.notifier.follow(&self.pacemaker) {
+            self.health.note_passed_test(target);
+        }
         self.health.follow(&self.pacemaker, sys::clock::monotonic_ms());
     }
 

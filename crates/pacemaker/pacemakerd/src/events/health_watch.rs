@@ -56,6 +56,10 @@ impl HealthWatch {
         }
     }
 
+    pub fn note_passed_test(&self, target: String) {
+        self.inbox.offer(Input::PassedTest(target));
+    }
+
     /// Takes another node's message about the table.
     pub fn receive(&self, from: &str, text: String) {
         self.inbox.offer(Input::Update { from: from.into(), text });

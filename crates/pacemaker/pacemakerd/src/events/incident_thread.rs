@@ -50,6 +50,8 @@ pub enum Input {
         text: String,
     },
     Attempted(Box<Attempt>),
+    /// The id of a target that has accepted a test message.
+    PassedTest(String),
     /// The sender is dropped when the table has been stored.
     Close(Sender<()>),
 }
@@ -176,6 +178,7 @@ impl Worker {
                 }
             },
             Some(Input::Attempted(attempt)) => self.incidents.handle_attempt(now, *attempt),
+            Some(Input::PassedTest(target)) => self.incidents.handle_passed_test(&target),
             Some(Input::Close(_)) | None => {}
         }
 

@@ -27,15 +27,17 @@ impl Notifier {
         Notifier { test: String::new(), tests }
     }
 
-    /// Call once per iteration of the event loop.
-    pub fn follow(&mut self, pacemaker: &Pacemaker) {
-        if let Some(value) = pacemaker.own_attribute(TEST_ATTRIBUTE).filter(|value| *value != self.test) {
-            self.test = value.into();
-            if serde_json::from_str(value).is_ok_and(|test: Test| test.stage == TestStage::Requested) {
-                // The command reports a node that is too busy to answer.
-                let _ = self.tests.try_send(value.into());
-            }
+    /// Call once per iteration of the event loop. Returns the id of a target that has just accepted a test from this node.
+    pub fn follow(&mut self, pacemaker: &Pacemaker) -> Option<String> {
+        let value = pacemaker.own_attribute(TEST_ATTRIBUTE).filter(|value| *value != self.test)?;
+        self.test = value.into();
+
+        let test: Test = serde_json::from_str(value).ok()?;
+        if test.stage == TestStage::Requested {
+            // The command reports a node that is too busy to answer.
+            let _ = self.tests.try_send(value.into());
         }
+        (test.stage == TestStage::Sent).then_some(test.target)
     }
 }
 

@@ -212,6 +212,22 @@ fn planned_work_holds_back_messages_for_a_limited_time() {
 }
 
 #[test]
+fn a_passed_test_ends_the_warning_about_a_failed_delivery() {
+    let mut dc = Dc::new(Options::default());
+    dc.run(&down(), 20);
+    let delivered = dc.sent[0].attempt();
+    dc.incidents.handle_passed_test(&delivered.target);
+    assert_eq!(dc.incidents.table().attempts.len(), 1, "the record of a delivery stays");
+
+    let failed = event_log::notification::Attempt { failure: Some("no route".into()), ..delivered.clone() };
+    dc.note(Entry { at_ms: 0, event: event_log::Event::Notified(failed), id: None, is_late: false });
+    dc.incidents.handle_passed_test("another");
+    assert_eq!(dc.incidents.table().attempts.len(), 1);
+    dc.incidents.handle_passed_test(&delivered.target);
+    assert!(dc.incidents.table().attempts.is_empty());
+}
+
+#[test]
 fn the_rate_limit_merges_messages_and_drops_no_incident() {
     let mut dc = Dc::new(Options::default());
     for _ in 0..40 {
