@@ -192,7 +192,7 @@ fn read(call: &Call) -> Result<Request, UsageError> {
 fn start(call: &Call) -> Exit {
     let request = read(call)?;
     as_root("relevo rolling", call, |env| {
-        // An upgrade from release 0.2.0 ends the delay that it applied without any setting.
+        // Work on the hosts can interrupt their network, which is when both would be fenced.
         if let Some(warning) = env.load().ok().as_ref().and_then(crate::warnings::fence_race) {
             sys::errln!("{warning}");
         }

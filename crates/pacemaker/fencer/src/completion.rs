@@ -1,7 +1,7 @@
 //! Completion of a fencing operation: the coordinator broadcasts the result, and each node notifies its clients.
 
 use pacemaker_wire::fencing::{set, with_attr};
-use pacemaker_wire::own::fencer::{AGE, INCARNATION};
+use pacemaker_wire::own::fencer::INCARNATION;
 use xml::{Document, Element};
 
 use crate::core::{Conclusion, Fencer, Level, Now, Output};
@@ -45,10 +45,6 @@ impl Fencer {
         }
         if let Some(incarnation) = op.incarnation {
             INCARNATION.write(&mut message, &incarnation);
-        }
-        // Without the age, a target of release 0.4.0 that has missed the request would stay in the cluster.
-        if op.created_ms > 0 {
-            AGE.write(&mut message, &self.now_ms.saturating_sub(op.created_ms));
         }
         let wrapper = message.append(root, "st_calldata");
         let data = describe(op);

@@ -38,7 +38,7 @@ fn key(problem: &Problem) -> String {
 /// Whether a run that has begun may go on despite a problem.
 pub(super) fn is_tolerated(view: &View, record: &Record, problem: &Problem) -> bool {
     let is_excused = match problem.reason {
-        // The daemons of release 0.2.0 do not report these, so they may first appear in the middle of an upgrade.
+        // These stop no service, and the quorum is checked before each drain.
         Reason::Unfenceable | Reason::LastVote => true,
         Reason::NoFailover => problem.resource.as_ref().is_some_and(|id| record.may_stop.contains(id)),
         _ => false,

@@ -4,8 +4,7 @@ use super::{Field, Flag};
 
 /// In a greeting: the random id of this run of the fencer. In a result: the id that its target had at the request.
 pub const INCARNATION: Field<u64> = Field::new("relevo-incarnation");
-/// In a greeting: for how many ms the fencer has run. In a result: the age of the operation, which only releases up to 0.4.0
-/// read.
+/// In a greeting: for how many ms the fencer has run.
 pub const AGE: Field<u64> = Field::new("relevo-age");
 
 /// In a request: the program that has made it.
