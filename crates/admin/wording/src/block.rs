@@ -136,8 +136,14 @@ pub fn why_lines(health: &Health, ids: &[&str]) -> String {
     let Some(id) = ids.first() else { return format!("Health: {}\n", health_summary(health)) };
     let Some(level) = health.services.get(*id) else { return String::new() };
 
+    let obstacles = health.failover_obstacles(ids.iter().copied());
+    let is_relevant = |problem: &Problem| match &problem.resource {
+        Some(id) => ids.contains(&id.as_str()),
+        None => obstacles.iter().any(|it| it.is_like(problem)),
+    };
+
     let mut text = format!("Health: {}\n", level.name());
-    for block in of_health(health, |it| it.resource.as_deref().is_some_and(|id| ids.contains(&id))) {
+    for block in of_health(health, is_relevant) {
         text += &format!("  {}\n", summary(&block));
         text.extend(block.steps.iter().map(|it| format!("    Next: {}\n", step_line(it))));
     }

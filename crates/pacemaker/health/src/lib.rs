@@ -145,6 +145,7 @@ impl Health {
         contact::assess(&schedule.state, &mut health);
         health.relations = Relations::of(schedule, &health.primitives);
         health.add_unserved_addresses();
+        health.add_blocked_failovers();
         health.add_virtual_ips();
         merge_addresses(&mut health.problems, &health.virtual_ips);
         health.name_pending_operations(&schedule.state);
@@ -199,6 +200,34 @@ impl Health {
     #[must_use]
     pub fn service_id<'a>(&'a self, resource: &'a str) -> &'a str {
         self.virtual_ip_of(resource).map_or(resource, |(id, _)| id)
+    }
+
+    /// The problems of the whole cluster that keep one of these working services from failing over.
+    pub fn failover_obstacles<'a>(&self, ids: impl IntoIterator<Item = &'a str>) -> Vec<&Problem> {
+        let mut services = ids.into_iter().filter_map(|id| self.primitives.get(id));
+        if !services.any(|it| it.failover == Failover::Nowhere) {
+            return Vec::new();
+        }
+
+        let is_obstacle =
+            |it: &&Problem| matches!(it.reason, Reason::LastVote | Reason::NoQuorum | Reason::Unfenceable);
+        self.problems.iter().filter(is_obstacle).collect()
+    }
+
+    /// Such an obstacle is one problem, but it degrades each of the services.
+    fn add_blocked_failovers(&mut self) {
+        let mut blocked = Vec::new();
+        for (id, primitive) in &self.primitives {
+            if !self.failover_obstacles([id.as_str()]).is_empty() {
+                blocked.extend([id, &primitive.owner].into_iter().chain(&primitive.place.group));
+            }
+        }
+
+        for id in blocked {
+            if let Some(level) = self.services.get_mut(id) {
+                *level = Level::Degraded.max(*level);
+            }
+        }
     }
 
     /// A virtual IP keeps its entry when the resource with the same id has been removed.

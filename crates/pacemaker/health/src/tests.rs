@@ -261,6 +261,30 @@ fn a_pair_needs_the_vote_of_its_quorum_device() {
 }
 
 #[test]
+fn a_service_is_degraded_while_the_cluster_could_not_recover_it() {
+    let group = format!("<group id='g'>{}</group>", primitive("a", ""));
+    let unfenced = cib(&group, "", ["a:start:0", ""]);
+    let device = "<primitive id='power' class='stonith' type='fence_dummy'/>";
+    let fenced = cib(&(group + device), "", ["a:start:0", ""]).replace("value='false'", "value='true'");
+    let levels = |cib: &str, facts: &Facts| {
+        let schedule = scheduler::schedule(Document::parse(cib).unwrap(), &scheduler::Settings::default());
+        let health = Health::of(&schedule.unwrap(), facts);
+        ["a", "g"].map(|id| health.services[id])
+    };
+
+    let mut jammed = Facts::default();
+    jammed.unrepaired_fencing = Some("jammed".into());
+    let mut last_vote = Facts::default();
+    last_vote.votes = Some(Votes { quorum: 2, device: Some(0), ..Votes::default() });
+
+    for (cib, facts, key) in [(fenced, jammed, "unfenceable"), (unfenced, last_vote, "last-vote")] {
+        assert_eq!(levels(&cib, &Facts::default()), [Level::Ok; 2], "{key}");
+        assert_eq!(levels(&cib, &facts), [Level::Degraded; 2], "{key}");
+        assert_eq!(levels(&with_property(&cib, keys::PROPERTY, key), &facts), [Level::Ok; 2], "{key}");
+    }
+}
+
+#[test]
 fn a_device_that_has_failed_to_fence_degrades_the_cluster() {
     let fenced = cib("", "", ["", ""]).replace("value='false'", "value='true'");
     let schedule =

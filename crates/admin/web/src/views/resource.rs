@@ -75,6 +75,7 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
                     @if let Some(reason) = &resource.reason { dt { (l.say("Reason", "Motivo")) } dd { (reason.kind.text(l)) } }
                     @if resource.reason.is_none() {
                         @for one in own.iter().flat_map(|one| snapshot.health.problems_of(&one.id)) { dt { (l.say("Health", "Salud")) } dd { (problem(l, one)) } }
+                        @for one in snapshot.health.failover_obstacles(own.iter().map(|one| one.id.as_str())) { dt { (l.say("Health", "Salud")) } dd { (problem(l, one)) } }
                     }
                     (since(viewer, resource, &events))
                     @for failure in &resource.failures {

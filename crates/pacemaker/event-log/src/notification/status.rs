@@ -11,6 +11,7 @@ use crate::incident::table::Row;
 use crate::incident::{Severity, Unserved};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Status {
     /// Outages first, and then the newest.
     pub blocks: Vec<Block>,

@@ -83,7 +83,8 @@ fn the_table_tells_while_the_rate_limit_holds_a_message_back() {
 #[test]
 fn every_message_has_the_faults_of_all_open_incidents() {
     let titles = |dc: &Dc| {
-        Vec::from_iter(dc.sent.last().unwrap().status.blocks.iter().map(|it| it.title.english.clone()))
+        let problems = dc.sent.last().unwrap().status.blocks.iter().flat_map(|it| &it.undiagnosed);
+        Vec::from_iter(problems.map(|it| wording::problem::summary(it).english))
     };
     let alone = |constraints: &str, history| cib(&primitive("a", ""), constraints, [history, "offline"]);
 
