@@ -756,3 +756,24 @@ fn a_move_names_the_failure_that_prevents_it() {
         assert!(matches!(panel.stage, Stage::Refused { text, .. } if text == expected), "{begun_s}");
     }
 }
+
+#[test]
+fn the_overview_does_not_count_unmonitored_services_as_started() {
+    let agent = "id='a' class='ocf' provider='pacemaker' type='Dummy'";
+    let text = format!(
+        "<cib have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\
+         <nvpair id='m' name='maintenance-mode' value='true'/></cluster_property_set></crm_config>\
+         <nodes><node id='1' uname='n1'/></nodes><resources><clone id='c'><primitive {agent}/></clone></resources><constraints/>\
+         </configuration><status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'>\
+         <lrm id='1'><lrm_resources><lrm_resource {agent}><lrm_rsc_op id='a_last_0' operation='start' interval='0' \
+         call-id='5' rc-code='0' op-status='0' transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm>\
+         </node_state></status></cib>"
+    );
+    let cib = Arc::new(Document::parse(&text).unwrap());
+    let snapshot = Snapshot::new(&cib, &Outside::default()).unwrap();
+    let state = ClusterState::Running(Arc::new(Running { snapshot, cib }));
+
+    let overview = document(&state, &View::Overview, &viewer(ALL), None, None);
+    assert!(overview.contains("1 of 1 in an unknown state"), "{overview}");
+    assert!(overview.contains("<span>a</span><em>Unknown</em>"), "{overview}");
+}

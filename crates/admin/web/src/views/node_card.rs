@@ -2,7 +2,7 @@
 
 use base::Role;
 use maud::{Html, html};
-use snapshot::health::Level;
+use snapshot::health::{Level, Reason};
 use snapshot::{Absence, Collection, Failure, Node, NodeKind, NodeState, Resource, Snapshot, State};
 
 use super::picture::{more, runs_on};
@@ -155,7 +155,9 @@ impl Cards<'_> {
         let state = state_on(resource, node, is_cloned);
         let failure = failure_on(resource, node);
         // The health of a clone describes the whole service, such as the lack of a promoted instance.
-        let impairment = resource.health.filter(|level| !is_cloned && *level > Level::Degraded);
+        let mut problems = self.snapshot.health.problems_of(&resource.id);
+        let is_of_instance = !is_cloned || problems.any(|it| it.reason == Reason::Unmonitored);
+        let impairment = resource.health.filter(|level| is_of_instance && *level > Level::Degraded);
         let (tone, detail) = match (state, impairment) {
             (State::Running, Some(level)) => owned(phrases::impairment(l, resource, level)),
             (State::Running, None) if failure.is_some() => {

@@ -131,7 +131,7 @@ fn reference(incident: &Incident, viewer: &Viewer) -> Html {
     let l = viewer.language;
     html! {
         p.report {
-            @if incident.is_open() { (l.say("Since ", "Desde ")) (time(viewer, incident.began_ms / 1_000)) }
+            @if incident.is_open() { (l.say("Incident open since ", "Incidente abierto desde ")) (time(viewer, incident.began_ms / 1_000)) }
             @else { (l.say("Ended ", "Terminó el ")) (time(viewer, incident.updated_ms / 1_000)) }
             " · " (link(&View::Incident(incident.id.clone()), l.say("View incident", "Ver el incidente")))
         }

@@ -55,7 +55,10 @@ fn caption(snapshot: &Snapshot, services: &[&Resource], viewer: &Viewer) -> Html
     let l = viewer.language;
     let all = services.len();
     let started = services.iter().filter(|it| it.state == State::Running).count();
-    let count = match services.iter().filter(|it| it.state == State::Unknown).count() {
+    let is_unknown = |it: &Resource| {
+        it.state == State::Unknown || (it.state == State::Running && it.health == Some(Level::Unknown))
+    };
+    let count = match services.iter().filter(|it| is_unknown(it)).count() {
         0 => say!(l, "{started} of {all} started", "{started} de {all} iniciados"),
         unknown => {
             say!(l, "{unknown} of {all} in an unknown state", "{unknown} de {all} en estado desconocido")
