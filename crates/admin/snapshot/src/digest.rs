@@ -190,7 +190,10 @@ impl Snapshot {
         let risks_quorum = findings.extract_if(1.., |it| it.code == Code::LastVote).count() > 0;
         let outage = self.outage(&findings);
         let mut title = outage.clone().unwrap_or_else(|| self.with_dependents(first));
-        if first.code == Code::Fencing
+        let mut other_problems = findings.iter().skip(1).flat_map(|it| &it.problems);
+        let omits_services = first.problems.iter().any(|it| it.reason == Reason::NoPrimary)
+            && other_problems.any(|it| it.reason == Reason::NotRunning);
+        if (first.code == Code::Fencing || omits_services)
             && let Some(waiting) = self.unserved(&findings)
         {
             title = Summary::Both { title: Box::new(title), waiting: Box::new(waiting) };
@@ -203,18 +206,38 @@ impl Snapshot {
         let failures = findings.iter().filter_map(|it| it.latest_failure.as_ref());
         let incidents =
             self.incidents.iter().filter(|incident| findings.iter().any(|it| it.is_part_of(incident)));
+
+        let mut causes = self.causes(&findings, outage.is_some());
+        let mut steps = steps(&findings);
+        if let Some(manual_move) = self.manual_move(&findings)
+            && let Some(remedy) = &manual_move.remedy
+            && !steps.iter().any(|it| it.has_effect_of(remedy))
+        {
+            causes.push(Observation::Finding { summary: manual_move.summary.clone(), cause: None });
+            steps.push(remedy.clone());
+        }
+
         Some(Topic {
             severity: findings.iter().map(|it| it.severity).max()?,
-            causes: self.causes(&findings, outage.is_some()),
+            causes,
             title,
             failure: failures.max_by_key(|(_, it)| it.at_s).map(|(id, failure)| (id.as_str(), failure)),
             is_outage: outage.is_some(),
             problems,
-            steps: steps(&findings),
+            steps,
             lead: lead.or(Some(first)),
             incident: incidents.max_by_key(|it| (it.severity(), it.began_ms)),
             is_remark: false,
         })
+    }
+
+    /// The constraint of a move or ban of a clone whose promotion fails. The cluster retries the promotion without end, so the
+    /// scheduler never names that constraint as a reason.
+    fn manual_move(&self, findings: &[&Finding]) -> Option<&Finding> {
+        let mut problems = findings.iter().flat_map(|it| &it.problems);
+        let problem = problems.find(|it| it.is_lasting_outage() && it.reason == Reason::NoPrimary)?;
+        let clone = self.health.primitives.get(problem.resource.as_ref()?).filter(|it| it.is_changing)?;
+        self.findings.iter().find(|it| it.code == Code::LeftOver && it.subject == clone.owner)
     }
 
     /// The title of a block whose most urgent finding is that services do not work.

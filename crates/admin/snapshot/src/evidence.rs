@@ -22,6 +22,11 @@ pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
         finding.evidence.extend(absences::observations(snapshot, node));
     }
 
+    // A target of critical alerts never gets the block of the absent node.
+    let outages = finding.problems.iter().filter(|it| it.is_lasting_outage());
+    let services = outages.filter_map(|it| snapshot.health.primitives.get(it.resource.as_ref()?));
+    let lost_nodes = BTreeSet::from_iter(services.flat_map(|it| &it.lost_node));
+
     let mut failures: Vec<(&str, &Failure)> = Vec::new();
     for problem in &finding.problems {
         let Some(resource) = problem.resource.as_ref().and_then(|id| snapshot.resource(id)) else { continue };
@@ -38,6 +43,11 @@ pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
         }
     }
     finding.evidence.extend(failures.iter().map(|(id, failure)| observation(id, failure)));
+    for observation in lost_nodes.into_iter().flat_map(|node| absences::observations(snapshot, node)) {
+        if !finding.evidence.contains(&observation) {
+            finding.evidence.push(observation);
+        }
+    }
 
     let Some(&(id, latest)) = failures.first() else { return };
     finding.latest_failure = Some((id.into(), latest.clone()));

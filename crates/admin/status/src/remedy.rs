@@ -324,8 +324,8 @@ impl Remedy {
                 "solo si ha comprobado que los nodos que faltan están apagados y no tienen datos más recientes"
             ),
             Self::FenceNode(_) => text!(
-                "only if it stays unclean after the device is fixed; if it still serves clients, check the network first",
-                "solo si sigue UNCLEAN tras reparar el dispositivo; si aún atiende a clientes, revise antes la red"
+                "only if its fencing has failed and the device is fixed; if it still serves clients, check the network first",
+                "solo si su fencing falló y ha reparado el dispositivo; si aún atiende a clientes, revise antes la red"
             ),
             Self::ConfirmUnclean(_) | Self::ConfirmPending(_) => text!(
                 "only after verifying that it is powered off",

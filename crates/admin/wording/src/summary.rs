@@ -143,7 +143,7 @@ pub enum Summary {
         others: Vec<String>,
     },
     NoFencing,
-    /// A pending fencing, and the services that wait for it.
+    /// A pending fencing or a missing primary, and the services that wait for it.
     Both {
         title: Box<Summary>,
         waiting: Box<Summary>,

@@ -255,6 +255,14 @@ impl Problem {
         self.is_failed_check() && self.level == Level::Down && self.node.as_deref() == Some(node)
     }
 
+    /// Whether a service is stopped or lacks a primary, and the cluster is not simply moving it.
+    #[must_use]
+    pub fn is_lasting_outage(&self) -> bool {
+        self.level == Level::Down
+            && self.origin == Origin::Fault
+            && matches!(self.reason, Reason::NotRunning | Reason::NoPrimary)
+    }
+
     #[must_use]
     pub fn is_missing_node(&self) -> bool {
         matches!(self.reason, Reason::NodeOffline | Reason::NodeUnclean)

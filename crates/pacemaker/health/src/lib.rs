@@ -108,6 +108,8 @@ pub struct Primitive {
     /// Its failures leave the CIB without a cleanup.
     pub has_failure_timeout: bool,
     pub failover: Failover,
+    /// The node with which it was lost, until it works again.
+    pub lost_node: Option<String>,
 }
 
 /// What would become of a service if its node failed.

@@ -255,7 +255,11 @@ pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, he
             continue;
         }
 
-        let otherwise = if service.working().is_empty() { Level::Stopped } else { Level::Ok };
+        // A fence device can be used while it is stopped, unless it is disabled.
+        let is_usable_device = state.resource(service.first()).is_fence_device
+            && !assessment.intent.excludes(service.first(), Role::Started);
+        let otherwise =
+            if service.working().is_empty() && !is_usable_device { Level::Stopped } else { Level::Ok };
         let level = problems.iter().map(|problem| problem.level).max().unwrap_or(otherwise);
         health.problems.extend(problems);
 
@@ -557,6 +561,7 @@ impl<'a, 't> Assessment<'a, 't> {
             is_fence_device: resource.is_fence_device,
             is_promotable,
             failover,
+            lost_node: self.facts.lost_node_of(service.id).map(String::from),
             has_failure: self.failures.contains_key(service.id),
             has_failure_timeout: state.resource_state(service.first()).failure_timeout_ms > 0,
             is_changing: self.is_planned(service, service.serving_role()),

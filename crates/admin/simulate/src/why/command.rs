@@ -68,7 +68,7 @@ fn run(
     let schedule =
         scheduler::schedule(cib, &options).map_err(|error| Failure(ExitCode::DATAERR, error.to_string()))?;
     let has_no_dc = args.file.is_none() && schedule.state.config.cib.root_element().attr("dc-uuid").is_none();
-    let note = if args.file.is_some() || args.json {
+    let mut note = if args.file.is_some() || args.json {
         String::new()
     } else if has_no_dc && schedule.state.observed.nodes.iter().all(|node| !node.online) {
         NO_DC.to_string()
@@ -80,6 +80,8 @@ fn run(
 
     let live = args.health.filter(|_| args.file.is_none());
     let health = live.map(|it| (it.of)(&schedule));
+    note.extend(health.iter().flat_map(retried_promotions));
+
     let cib = &schedule.state.config.cib;
     let resource = args.resource.as_deref().map(|name| vip::resource_id(cib, name));
     let ids = resource.map(|id| with_members(&schedule, id)).unwrap_or_default();
@@ -125,6 +127,16 @@ fn run(
             })
         }
     }
+}
+
+/// Each failure of a promotion interrupts the transition, which may then never reach the actions that it has planned.
+fn retried_promotions(health: &Health) -> impl Iterator<Item = String> {
+    let failed =
+        health.problems.iter().filter(|it| it.is_lasting_outage() && it.reason == health::Reason::NoPrimary);
+    let ids = failed.filter_map(|it| it.resource.as_ref());
+    ids.filter(|id| health.primitives.get(*id).is_some_and(|it| it.is_changing)).map(|id| {
+        format!("{id} has no promoted instance after a failure. The actions below may not happen while it keeps failing.\n")
+    })
 }
 
 fn not_known(id: &str) -> String {

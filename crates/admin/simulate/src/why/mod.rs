@@ -140,8 +140,12 @@ impl Answer {
         let mut found = Vec::new();
         for reason in blockers.chain(disruptive().map(|action| &action.cause)) {
             // `progress` reports an unclean node, and the other reasons say whether it can be fenced.
-            let is_unclean =
-                matches!(reason.kind, ReasonKind::NamedNode { condition: NodeCondition::Unclean, .. });
+            let is_unclean = match reason.kind {
+                ReasonKind::NamedNode { condition, .. } => condition == NodeCondition::Unclean,
+                // A fence device starts elsewhere before its former node has been fenced.
+                ReasonKind::ActiveOnSeveralNodes => matches!(self.progress, Some(Progress::Unknown { .. })),
+                _ => false,
+            };
             if !is_unclean && !found.contains(&reason) && !self.reasons.contains(reason) {
                 found.push(reason);
             }

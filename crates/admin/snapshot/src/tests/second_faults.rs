@@ -422,3 +422,45 @@ fn a_check_that_fails_on_all_nodes_may_itself_need_the_repair() {
         ["repair the check, or else the service on n1", "repair the check, or else the service on n2"]
     );
 }
+
+#[test]
+fn the_page_for_a_lost_primary_names_its_node_and_blames_no_replica() {
+    let mut dc = Dc::new(3, 2);
+    dc.note(
+        json!({"event": "lost", "node": "n3", "resources": {"db": {"nodes": ["n3"], "promoted": ["n3"]}}}),
+    );
+    dc.run(&cluster(PROMOTABLE, &[&["db", "master-db=-1"], &["db:no WAL"], &["offline"]]));
+
+    let incident = Account(dc.incident());
+    let causes = Vec::from_iter(incident.blocks()[0].causes.iter().map(|it| it.text.clone())).join("; ");
+    assert!(causes.contains("node n3 was lost") && causes.contains("no WAL"), "{causes}");
+    assert_eq!(incident.subject("CRITICAL c", Some("db is down"), 0), "CRITICAL c: db is down");
+}
+
+#[test]
+fn a_promotion_that_fails_after_a_move_offers_to_clear_the_move() {
+    let constraints = "<constraints><rsc_location id='cli-prefer-c' rsc='c' role='Promoted' node='n2' score='INFINITY'/>\
+        <rsc_colocation id='with' rsc='a' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/></constraints>";
+    let failure = "<lrm_rsc_op id='db_last_failure_0' operation='promote' interval='0' call-id='2' op-status='0' rc-code='1' \
+        exit-reason='diverged' last-rc-change='3' transition-key='1:1:0:x'/></lrm_resource>";
+    let replica = ["db", "master-db=10"];
+    let mut cib = cluster(&(primitives(&["a"]) + PROMOTABLE), &[&replica, &replica])
+        .replace("<constraints/>", constraints);
+    let end = cib.rfind("</lrm_resource>").unwrap();
+    cib.replace_range(end..end + "</lrm_resource>".len(), failure);
+
+    let block = &blocks(&of_text(&cib, &Outside::default()))[0];
+    assert_eq!(block[0], "db has no promoted instance; a, db are down");
+    assert_eq!(block.last().unwrap(), "pcs resource clear c", "{block:?}");
+}
+
+#[test]
+fn a_stopped_fence_device_has_the_level_stopped_only_if_it_is_disabled() {
+    let disabled =
+        "<meta_attributes id='m'><nvpair id='t' name='target-role' value='Stopped'/></meta_attributes>";
+    for (meta, level) in [("", Level::Ok), (disabled, Level::Stopped)] {
+        let device = format!("<primitive id='f' class='stonith' type='fence_x'>{meta}</primitive>");
+        let health = of_text(&cluster(&device, &[&[], &[]]), &Outside::default()).health;
+        assert_eq!(health.services["f"], level);
+    }
+}
