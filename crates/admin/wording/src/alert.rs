@@ -1,5 +1,7 @@
 //! The subject and the text of a message.
 
+use std::collections::BTreeSet;
+
 use event_log::diagnosis::Block;
 use event_log::incident::{Incident, Severity};
 use event_log::notification::Due;
@@ -22,11 +24,21 @@ pub fn subject(due: &Due, cluster: &str, now_ms: i64) -> String {
     match due.severity {
         Severity::Critical => {
             let outage = present_outage(&due.status.unserved).map(|it| it.english);
-            incident.subject(&label, outage.as_deref(), now_ms)
+            match outage {
+                Some(outage) if has_competing_causes(due) => incident.bare_subject(&label, &outage),
+                _ => incident.subject(&label, outage.as_deref(), now_ms),
+            }
         }
         Severity::Info if incident.is_open() => incident.all_clear(&label, now_ms),
         _ => incident.subject(&label, None, now_ms),
     }
+}
+
+/// Whether a quotation would be only one of several causes. Nothing tells which of them has taken which service down.
+fn has_competing_causes(due: &Due) -> bool {
+    let outages = due.status.blocks.iter().filter(|it| it.is_urgent && !it.is_changing);
+    let causes = outages.cloned().flat_map(|it| block::complete(it).causes);
+    BTreeSet::from_iter(causes.map(|it| it.words)).len() > 1
 }
 
 /// A few lines about the incident, or else its `report`, and the status. `time` formats a Unix time in ms.

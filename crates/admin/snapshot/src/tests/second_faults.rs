@@ -2,6 +2,7 @@
 
 use event_log::history::{Interval, Outage};
 use event_log::incident::{Incident, Severity as Urgency, Trigger};
+use event_log::notification::{Channel, Due, Status};
 use health::{Failover, Level};
 use serde_json::json;
 use wording::{Account, block};
@@ -434,7 +435,31 @@ fn the_page_for_a_lost_primary_names_its_node_and_blames_no_replica() {
     let incident = Account(dc.incident());
     let causes = Vec::from_iter(incident.blocks()[0].causes.iter().map(|it| it.text.clone())).join("; ");
     assert!(causes.contains("node n3 was lost") && causes.contains("no WAL"), "{causes}");
-    assert_eq!(incident.subject("CRITICAL c", Some("db is down"), 0), "CRITICAL c: db is down");
+    assert_eq!(latest_subject(&dc), "CRITICAL c: db is down");
+}
+
+/// The subject of a critical alert about the latest incident.
+fn latest_subject(dc: &Dc) -> String {
+    let rows = &dc.incidents.table().rows;
+    let channel = Channel::Script { path: "/bin/true".into() };
+    let target = Target { id: "t".into(), channel, options: Default::default(), is_enabled: true };
+    let row = rows.last().unwrap().clone();
+
+    let status = Status::of(rows, &target);
+    let due = Due { target: target.id, severity: row.incident.severity(), row, merged: Vec::new(), status };
+    wording::alert::subject(&due, "c", 0)
+}
+
+#[test]
+fn a_subject_does_not_give_one_service_the_cause_of_another() {
+    let services = primitives(&["a", "b"]);
+    let mut dc = Dc::new(2, 1);
+    dc.run(&cluster(&services, &[&["a:no licence", "b"], &["a:no licence"]]));
+    assert!(latest_subject(&dc).contains("no licence"), "{}", latest_subject(&dc));
+
+    let failed = ["a:no licence", "b:no space"];
+    dc.run(&cluster(&services, &[&failed, &failed]));
+    assert_eq!(latest_subject(&dc), "CRITICAL c: a, b are down");
 }
 
 #[test]

@@ -1,7 +1,5 @@
 //! An incident in the four parts that every screen and message shows.
 
-use std::collections::BTreeSet;
-
 use base::{Text, text};
 use event_log::health::{Origin, Problem, Reason};
 use event_log::incident::{Failure, Trigger, Wait};
@@ -81,9 +79,6 @@ impl Account<'_> {
     #[must_use]
     pub fn subject(&self, label: &str, outage: Option<&str>, now_ms: i64) -> String {
         if let Some(outage) = outage {
-            if self.has_competing_causes() {
-                return self.fit(label, outage, outage, None);
-            }
             let headline = format!("{outage}: {}", self.brief_cause());
             return self.fit(label, outage, &headline, self.short_cause(now_ms));
         }
@@ -95,6 +90,11 @@ impl Account<'_> {
             cause.node = None;
         }
         self.fit(label, &self.impact(now_ms).english, &self.headline(now_ms), cause)
+    }
+
+    /// The subject of an outage without any cause.
+    pub(crate) fn bare_subject(&self, label: &str, outage: &str) -> String {
+        self.fit(label, outage, outage, None)
     }
 
     /// The subject that tells a target of critical alerts that only a warning remains.
@@ -133,13 +133,6 @@ impl Account<'_> {
         let names = self.with_verb(&ids, "was", "were");
         (!ids.is_empty() && !self.is_open())
             .then(|| format!("{names} found on several nodes at the same time"))
-    }
-
-    /// Whether a quotation is only one of several causes. Nothing tells which of them has taken the service down.
-    fn has_competing_causes(&self) -> bool {
-        let blocks = self.own_blocks();
-        let causes = blocks.iter().filter(|it| !it.is_changing).flat_map(|it| &it.causes);
-        BTreeSet::from_iter(causes.map(|it| &it.words)).len() > 1
     }
 
     fn short_cause(&self, now_ms: i64) -> Option<ShortCause> {

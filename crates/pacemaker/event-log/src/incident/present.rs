@@ -43,6 +43,12 @@ impl Incident {
         }
     }
 
+    /// Whether its observer cannot see the nodes that may run its services.
+    #[must_use]
+    pub fn lacks_contact(&self) -> bool {
+        self.waits.contains(&Wait::Quorum) || self.places.values().any(|it| it.may_run_elsewhere)
+    }
+
     /// The services that do not work now, whether or not their downtime is being measured.
     fn verdicts(&self) -> impl Iterator<Item = (&str, Verdict)> {
         let troubled =

@@ -171,6 +171,8 @@ pub struct Incidents {
     health: Option<Health>,
     events: VecDeque<Entry>,
     recipients: Vec<Recipient>,
+    /// The targets whose last attempt has failed while this partition had no contact, which says nothing about them.
+    unreached: BTreeSet<String>,
     /// The time for which this node was stopped, unless another one has kept the table meanwhile.
     gap: Option<Interval>,
     /// See [`Stored::was_interrupted`]; until this node has reported it, or has joined another DC.
@@ -201,6 +203,7 @@ impl Incidents {
             health: None,
             events: VecDeque::new(),
             recipients: Vec::new(),
+            unreached: BTreeSet::new(),
             gap: None,
             was_interrupted: stored.was_interrupted,
             booted_ms: now.monotonic_ms + BOOT_MS,
@@ -271,6 +274,9 @@ impl Incidents {
 
         if !partition.members.is_subset(&self.roles.partition.members) {
             self.roles.joined_ms = now.monotonic_ms;
+            for target in std::mem::take(&mut self.unreached) {
+                self.has_changed |= self.table.attempts.remove(&target).is_some();
+            }
         }
         // It may return with another release.
         for gone in self.roles.partition.members.difference(&partition.members).filter(|it| **it != self.node)
@@ -316,8 +322,7 @@ impl Incidents {
                 if let Some(it) = self.recipients.iter_mut().find(|it| it.target.id == attempt.target) {
                     it.outbox.record(&it.target, attempt, now.monotonic_ms);
                 }
-                self.table.attempts.insert(attempt.target.clone(), (now.wall_ms, attempt.clone()));
-                self.has_changed = true;
+                self.record_attempt(attempt);
             }
             event => {
                 if matches!(event, Event::Stalled { .. }) {
@@ -338,6 +343,18 @@ impl Incidents {
                 self.events.push_back(entry);
             }
         }
+    }
+
+    fn record_attempt(&mut self, attempt: &Attempt) {
+        let row = self.table.rows.iter().rfind(|row| row.incident.id == attempt.incident);
+        if attempt.failure.is_some() && row.is_some_and(|row| row.incident.lacks_contact()) {
+            self.unreached.insert(attempt.target.clone());
+        } else {
+            self.unreached.remove(&attempt.target);
+        }
+
+        self.table.attempts.insert(attempt.target.clone(), (self.now.wall_ms, attempt.clone()));
+        self.has_changed = true;
     }
 
     /// Takes the health as of the last event; `None` if it is not [reportable](crate::is_reportable).

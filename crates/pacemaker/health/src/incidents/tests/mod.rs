@@ -219,12 +219,27 @@ fn a_passed_test_ends_the_warning_about_a_failed_delivery() {
     dc.incidents.handle_passed_test(&delivered.target);
     assert_eq!(dc.incidents.table().attempts.len(), 1, "the record of a delivery stays");
 
-    let failed = event_log::notification::Attempt { failure: Some("no route".into()), ..delivered.clone() };
+    let failed = Attempt { failure: Some("no route".into()), ..delivered.clone() };
     dc.note(Entry { at_ms: 0, event: event_log::Event::Notified(failed), id: None, is_late: false });
     dc.incidents.handle_passed_test("another");
     assert_eq!(dc.incidents.table().attempts.len(), 1);
     dc.incidents.handle_passed_test(&delivered.target);
     assert!(dc.incidents.table().attempts.is_empty());
+}
+
+#[test]
+fn a_delivery_that_failed_without_contact_is_forgotten_when_the_nodes_meet() {
+    for (cib, remaining) in [(without_quorum(), 0), (down(), 1)] {
+        let mut dc = Dc::new(Options::default());
+        dc.run(&cib, 20);
+        let failed = Attempt { failure: Some("no route".into()), ..dc.sent[0].attempt() };
+        dc.note(Entry::new(0, event_log::Event::Notified(failed)));
+        assert_eq!(dc.incidents.table().attempts.len(), 1);
+
+        let members = ["n1", "n2", "n3"].map(String::from).into();
+        dc.incidents.handle_partition(dc.now, Partition { members, dc: Some("n1".into()) });
+        assert_eq!(dc.incidents.table().attempts.len(), remaining);
+    }
 }
 
 #[test]
