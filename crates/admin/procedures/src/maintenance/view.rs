@@ -162,7 +162,7 @@ impl View {
         let health = self.diagnosis()?;
         if let Some(level) = health.problems.iter().filter(|it| is_obstacle(it)).map(|it| it.level).max() {
             let blocks = block::of_health(&health, is_obstacle);
-            let named: Vec<String> = blocks.iter().take(NAMED_MAX).map(|it| block::summary(it)).collect();
+            let named: Vec<String> = blocks.iter().take(NAMED_MAX).map(block::summary).collect();
             let summary = format!("{}: {}", level.name(), named.join("; "));
             let is_past =
                 |it: &Problem| matches!(it.reason, Reason::Flapping { .. }) && it.level == Level::Degraded;
