@@ -1,4 +1,6 @@
 //! What the event log says about the past.
 
+#![allow(clippy::unwrap_used)]
+
 mod history;
 mod import;
