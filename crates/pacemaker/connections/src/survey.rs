@@ -97,8 +97,9 @@ impl Survey {
         }
 
         if scope == Scope::ServicesAndClients {
-            for Translation { at_client, at_server, has_ended } in translations(Translated::Client)? {
-                if virtual_ips.contains(&at_server.server.ip()) && !has_ended {
+            // A reset that arrives after this host has taken the address ends the translation, but never reaches the client.
+            for Translation { at_client, at_server, .. } in translations(Translated::Client)? {
+                if virtual_ips.contains(&at_server.server.ip()) {
                     let connection = Connection { service: at_server.server, client: at_server.client };
                     aliases.insert((at_client.client, at_client.server), (connection, Side::Client));
                 }

@@ -35,6 +35,22 @@ fn a_move_tells_both_ends_wherever_they_are() {
     server.connect_both(&c, "host");
 }
 
+/// The new holder tracks the former holder's reset, but drops it because of its source. That may happen before or after it has
+/// looked for its own clients, so the move is repeated.
+#[test]
+fn a_client_in_a_container_of_the_new_holder_is_told_at_each_move() {
+    let Some(c) = serving("connections-late", 2, PATIENT, "") else { return };
+    add_container(&c, "nodo2", 7001);
+    let server = Server::on(&c, "nodo1");
+
+    for _ in 0..5 {
+        let link = server.connect(&c, "nodo2/box", IPV4, PORT);
+        c.change("nodo1", "relevo vip move vip nodo2");
+        link.assert_both_are_told();
+        c.change("nodo1", "relevo vip move vip nodo1");
+    }
+}
+
 #[test]
 fn a_restart_keeps_the_connections_and_a_stop_ends_them() {
     let Some(c) = serving("connections-restart", 2, PATIENT, "") else { return };
