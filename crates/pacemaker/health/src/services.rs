@@ -255,8 +255,9 @@ pub(crate) fn assess(schedule: &Schedule, facts: &Facts, trials: &Trials<'_>, he
             continue;
         }
 
-        // A fence device can be used while it is stopped, unless it is disabled.
+        // A fence device can be used while it is stopped, unless it is disabled or banned.
         let is_usable_device = state.resource(service.first()).is_fence_device
+            && facts.fencing_gap.is_none()
             && !assessment.intent.excludes(service.first(), Role::Started);
         let otherwise =
             if service.working().is_empty() && !is_usable_device { Level::Stopped } else { Level::Ok };
