@@ -285,7 +285,7 @@ fn offer_standby_node(snapshot: &Snapshot, trials: &Trials<'_>, finding: &mut Fi
         return;
     }
 
-    let Some(problem) = finding.problems.iter().find(|it| it.is_lasting_outage()) else { return };
+    let Some(problem) = finding.problems.iter().find(|it| it.is_unplanned_outage()) else { return };
     let Some(id) = &problem.resource else { return };
     let nodes = trials.nodes_without_standby(id);
     let Some(node) = nodes.iter().find(|it| snapshot.node(it).is_some_and(is_standby)) else { return };

@@ -211,6 +211,7 @@ impl Snapshot {
         let mut steps = steps(&findings);
         if let Some(manual_move) = self.manual_move(&findings)
             && let Some(remedy) = &manual_move.remedy
+            && steps.len() < STEPS_MAX
             && !steps.iter().any(|it| it.has_effect_of(remedy))
         {
             causes.push(Observation::Finding { summary: manual_move.summary.clone(), cause: None });
@@ -231,13 +232,19 @@ impl Snapshot {
         })
     }
 
-    /// The constraint of a move or ban of a clone whose promotion fails. The cluster retries the promotion without end, so the
-    /// scheduler never names that constraint as a reason.
+    /// The move that ties a failing promotion to its node. The cluster retries that promotion without end, so the scheduler
+    /// never names the constraint as a reason.
     fn manual_move(&self, findings: &[&Finding]) -> Option<&Finding> {
-        let mut problems = findings.iter().flat_map(|it| &it.problems);
-        let problem = problems.find(|it| it.is_lasting_outage() && it.reason == Reason::NoPrimary)?;
-        let clone = self.health.primitives.get(problem.resource.as_ref()?).filter(|it| it.is_changing)?;
-        self.findings.iter().find(|it| it.code == Code::LeftOver && it.subject == clone.owner)
+        let is_in_block = |id: &String| findings.iter().any(|it| it.resources.contains(id));
+        let (_, clone) = self.health.pending_promotions().find(|(id, _)| is_in_block(id))?;
+        let left_overs =
+            self.findings.iter().filter(|it| it.code == Code::LeftOver && it.subject == clone.owner);
+
+        // Clearing also removes the bans, which may keep a replica with old data from being promoted.
+        match Vec::from_iter(left_overs)[..] {
+            [only] if matches!(only.summary, Summary::Pinned { .. }) => Some(only),
+            _ => None,
+        }
     }
 
     /// The title of a block whose most urgent finding is that services do not work.

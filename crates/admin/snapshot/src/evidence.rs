@@ -23,7 +23,7 @@ pub(crate) fn add(snapshot: &Snapshot, finding: &mut Finding) {
     }
 
     // A target of critical alerts never gets the block of the absent node.
-    let outages = finding.problems.iter().filter(|it| it.is_lasting_outage());
+    let outages = finding.problems.iter().filter(|it| it.is_unplanned_outage());
     let services = outages.filter_map(|it| snapshot.health.primitives.get(it.resource.as_ref()?));
     let lost_nodes = BTreeSet::from_iter(services.flat_map(|it| &it.lost_node));
 

@@ -257,7 +257,7 @@ impl Problem {
 
     /// Whether a service is stopped or lacks a primary, and the cluster is not simply moving it.
     #[must_use]
-    pub fn is_lasting_outage(&self) -> bool {
+    pub fn is_unplanned_outage(&self) -> bool {
         self.level == Level::Down
             && self.origin == Origin::Fault
             && matches!(self.reason, Reason::NotRunning | Reason::NoPrimary)

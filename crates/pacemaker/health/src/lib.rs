@@ -204,6 +204,14 @@ impl Health {
         self.virtual_ip_of(resource).map_or(resource, |(id, _)| id)
     }
 
+    /// The clones that have lost their primary through a fault, and that the transition promotes again, by their primitive.
+    pub fn pending_promotions(&self) -> impl Iterator<Item = (&String, &Primitive)> {
+        let problems =
+            self.problems.iter().filter(|it| it.is_unplanned_outage() && it.reason == Reason::NoPrimary);
+        let primitives = problems.filter_map(|it| self.primitives.get_key_value(it.resource.as_ref()?));
+        primitives.filter(|(_, it)| it.is_changing)
+    }
+
     /// The problems of the whole cluster that keep one of these working services from failing over.
     pub fn failover_obstacles<'a>(&self, ids: impl IntoIterator<Item = &'a str>) -> Vec<&Problem> {
         let mut services = ids.into_iter().filter_map(|id| self.primitives.get(id));

@@ -80,7 +80,13 @@ fn run(
 
     let live = args.health.filter(|_| args.file.is_none());
     let health = live.map(|it| (it.of)(&schedule));
-    note.extend(health.iter().flat_map(retried_promotions));
+
+    // A failed promotion interrupts the transition, and the next one may try the same node again.
+    for (id, _) in health.iter().flat_map(Health::pending_promotions) {
+        note += &format!(
+            "{id} has no promoted instance. If a promotion fails, the actions below may not happen.\n"
+        );
+    }
 
     let cib = &schedule.state.config.cib;
     let resource = args.resource.as_deref().map(|name| vip::resource_id(cib, name));
@@ -127,16 +133,6 @@ fn run(
             })
         }
     }
-}
-
-/// Each failure of a promotion interrupts the transition, which may then never reach the actions that it has planned.
-fn retried_promotions(health: &Health) -> impl Iterator<Item = String> {
-    let failed =
-        health.problems.iter().filter(|it| it.is_lasting_outage() && it.reason == health::Reason::NoPrimary);
-    let ids = failed.filter_map(|it| it.resource.as_ref());
-    ids.filter(|id| health.primitives.get(*id).is_some_and(|it| it.is_changing)).map(|id| {
-        format!("{id} has no promoted instance after a failure. The actions below may not happen while it keeps failing.\n")
-    })
 }
 
 fn not_known(id: &str) -> String {

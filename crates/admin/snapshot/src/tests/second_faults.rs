@@ -477,6 +477,12 @@ fn a_promotion_that_fails_after_a_move_offers_to_clear_the_move() {
     let block = &blocks(&of_text(&cib, &Outside::default()))[0];
     assert_eq!(block[0], "db has no promoted instance; a, db are down");
     assert_eq!(block.last().unwrap(), "pcs resource clear c", "{block:?}");
+
+    let ban = "<rsc_location id='cli-ban-c-on-n3' rsc='c' role='Promoted' node='n3' score='-INFINITY'/>";
+    let banned = cib.replace("</constraints>", &format!("{ban}</constraints>"));
+    let block = &blocks(&of_text(&banned, &Outside::default()))[0];
+    assert_eq!(block[0], "db has no promoted instance; a, db are down");
+    assert!(!block.join("; ").contains("pcs resource clear"), "a ban may protect data: {block:?}");
 }
 
 #[test]
