@@ -111,6 +111,10 @@ fn portable_program(architecture: Architecture) -> Result<PathBuf, String> {
         format!("PATH={}/bin:{}", prerequisites::venv().display(), std::env::var("PATH").unwrap_or_default());
     let platform = architecture.rust_target();
     let triple = format!("--target={platform}.{OLDEST_GLIBC}");
+
+    // With full RELRO, rustc calls other crates through a table of addresses. That adds 2 MB to the program, and each process
+    // must fill its own copy at its start. The linker's `-z now` below makes RELRO full again.
+    let direct_calls = format!("target.{platform}.rustflags = ['-Crelro-level=partial']");
     command(
         "env",
         &[
@@ -122,7 +126,10 @@ fn portable_program(architecture: Architecture) -> Result<PathBuf, String> {
             PROFILE,
             "--package=relevo",
             &triple,
+            "--config",
+            &direct_calls,
             "--",
+            "-Clink-arg=-Wl,-z,now",
             "-L",
             &libraries,
         ],
