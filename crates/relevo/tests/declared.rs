@@ -91,16 +91,19 @@ fn an_unfinished_prune_restores_the_service() {
     c.ok("nodo1", &format!("printf '{script}' | install -D /dev/stdin /etc/init.d/held"));
     let held = "primitive held lsb:held op stop timeout=120\norder held-first Mandatory: held extra";
     c.change("nodo1", &format!("echo '{held}' | relevo apply - --yes --force"));
-    let is_restored = "rm /run/hold && crm_resource --wait && test -e /run/held -a -e /run/extra";
+    let assert_restored = || {
+        c.change("nodo1", "rm /run/hold");
+        c.ok("nodo1", "test -e /run/held -a -e /run/extra");
+    };
 
     shows(&c, "touch /run/hold; relevo apply /root/base --prune --yes --timeout 1", 1, &["have not stopped"]);
-    c.ok("nodo1", is_restored);
+    assert_restored();
 
     c.ok("nodo1", "touch /run/hold");
     let prune = [&IN_SESSION[..], &["relevo", "apply", "/root/base", "--prune", "--yes"]].concat();
     let mut session = Session::start(c.lab.command("nodo1", &prune));
     session.expect("Stopping").send("\x03").expect("interrupted");
-    c.ok("nodo1", is_restored);
+    assert_restored();
 
     c.ok(
         "nodo1",

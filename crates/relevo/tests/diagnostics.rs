@@ -66,14 +66,11 @@ fn the_log_has_changed_values_and_each_failure_once() {
         "pcs resource create vip ocf:heartbeat:IPaddr2 ip=172.31.0.101",
         "pcs constraint location add pinned vip nodo1.example.com INFINITY",
         "pcs resource create slow ocf:heartbeat:slow --force op start timeout=1s",
-        "crm_resource --wait",
         "pcs property set maintenance-mode=true",
-        "crm_resource --wait",
         "pcs property set maintenance-mode=false",
-        "crm_resource --wait",
         "crmadmin -S nodo1.example.com",
     ] {
-        c.ok("nodo1", line);
+        c.change("nodo1", line);
     }
     c.refused("pcs resource move vip nodo2.example.com", "'pinned'");
     c.ok("nodo1", "pcs cluster stop --all");

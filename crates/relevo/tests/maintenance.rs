@@ -193,15 +193,17 @@ fn a_run_stops_at_a_failure_and_a_restart_moves_nothing() {
         "pcs resource create ping ocf:pacemaker:ping host_list=127.0.0.1 attempts=1 dampen=600 clone --wait",
         "attrd_updater --refresh",
         "pcs resource create tied ocf:pacemaker:Dummy state=/run/tied clone --wait",
-        "pcs constraint location tied-clone rule score=-INFINITY 'not_defined pingd' && crm_resource --wait",
+        "pcs constraint location tied-clone rule score=-INFINITY 'not_defined pingd'",
     ] {
         c.ok("nodo1", line);
     }
+    c.settle();
     c.ok(idle, "echo original >/run/tied");
     let (status, output) = c.run("nodo1", &format!("{ROLLING} --restart --run 'rm /run/web'"));
     assert!(status == 1 && output.contains("were not running: web"), "{output}");
     assert!(output.contains("admin-ip: downtime unknown"), "{output}");
-    c.everywhere("crm_resource --wait && test -e /run/web");
+    c.settle();
+    c.everywhere("test -e /run/web");
     assert_eq!(progress(&c)["pending"][0], format!("{idle}.example.com"));
     c.ok(idle, "grep original /run/tied");
 }
@@ -271,7 +273,9 @@ fn add_app(c: &Cluster) {
         "printf '%s\\n' 'primitive app ocf:pacemaker:Dummy state=/run/app/state' 'location home app 50: nodo1.example.com' | \
          relevo apply - --yes && test -e /run/app/state && echo original >/run/app/state",
     );
-    c.ok("nodo1", "pcs resource move db-clone nodo1.example.com --promoted; crm_resource --wait");
+    // This fails if the primary is already there.
+    c.run("nodo1", "pcs resource move db-clone nodo1.example.com --promoted");
+    c.settle();
 }
 
 #[test]
@@ -332,7 +336,7 @@ fn a_bad_update_spares_the_intact_node_and_can_be_corrected() {
     );
     c.ok("nodo1", "test -e /run/app/state");
 
-    c.ok("nodo1", "relevo rolling abandon && relevo drain nodo2.example.com && pcs resource cleanup && crm_resource --wait");
+    c.change("nodo1", "relevo rolling abandon && relevo drain nodo2.example.com && pcs resource cleanup");
     let output = c.ok(
         "nodo1",
         &format!("MINE=1 {ROLLING} --run 'test -z \"$MINE\" && mkdir -p /run/app && touch /run/app/state'"),
@@ -354,10 +358,11 @@ fn a_run_tolerates_old_problems_and_fails_at_a_new_one() {
         "pcs resource create manual ocf:pacemaker:Dummy meta is-managed=false",
         "pcs resource create web ocf:pacemaker:Dummy clone",
         "pcs resource ban web-clone nodo2.example.com",
-        "pcs resource meta app resource-stickiness=0 && crm_resource --wait",
+        "pcs resource meta app resource-stickiness=0",
     ] {
         c.ok("nodo1", line);
     }
+    c.settle();
     c.until("the gap is known", |c| {
         c.run("nodo1", "relevo status --json").1.contains("\"kind\": \"unfenceable")
     });
@@ -450,7 +455,7 @@ fn a_daemon_that_ends_after_its_start_returns_to_the_intact_node() {
     fails(&c, &format!("{DRAIN} --undo --timeout 10"), "until its reboot");
     c.ok("nodo1", "crm_standby -N nodo2.example.com -l reboot -D");
 
-    c.ok("nodo1", &format!("{DRAIN} && pcs resource ban web nodo1.example.com && crm_resource --wait"));
+    c.change("nodo1", &format!("{DRAIN} && pcs resource ban web nodo1.example.com"));
     c.ok("nodo2", "touch /run/fail-start");
     fails(&c, &format!("{DRAIN} --undo"), "start failed");
 }
@@ -487,11 +492,13 @@ fn the_first_result_of_a_check_is_awaited() {
 #[test]
 fn a_low_score_stops_a_run_but_not_its_replica_and_can_be_accepted() {
     let Some(c) = pair("rolling-score") else { return };
-    c.ok("nodo1", "pcs resource move db-clone nodo1.example.com --promoted; crm_resource --wait");
+    // This fails if the primary is already there.
+    c.run("nodo1", "pcs resource move db-clone nodo1.example.com --promoted");
+    c.settle();
 
     // The agent sets 5 at each start, and keeps a score that it finds while it runs.
     c.ok("nodo1", "crm_attribute -N nodo1.example.com -l reboot -n master-db -v 1000");
-    c.ok("nodo1", "crm_attribute -N nodo2.example.com -l reboot -n master-db -v 102; crm_resource --wait");
+    c.change("nodo1", "crm_attribute -N nodo2.example.com -l reboot -n master-db -v 102");
     fails(&c, &format!("{ROLLING} {WORK} --timeout 15"), "has 5 instead of 102");
     assert_eq!(counts(&c, "runs"), "01");
     assert!(!c.status().contains("standby"), "{}", c.status());

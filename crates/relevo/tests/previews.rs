@@ -235,7 +235,7 @@ impl Run<'_> {
 
     /// The operations since the previous command, once the cluster is idle.
     fn recorded(&self) -> Vec<(String, String, String)> {
-        self.c.ok("nodo1", "crm_resource --wait");
+        self.c.settle();
         self.log().split_off(self.known)
     }
 
@@ -330,7 +330,7 @@ fn previews_hold(seed: u64) {
 
     let mut run =
         Run { c: &c, web: sessions(&c)[0], known: 0, doubtful: 0, effective: 0, mistaken: 0, rolled: 0 };
-    c.ok("nodo1", "crm_resource --wait");
+    c.settle();
     run.known = run.log().len();
     let mut dice = Dice(seed);
     let mut withdrawn = Withdrawn::default();
@@ -380,7 +380,7 @@ fn an_undo_reverts_all_writes_of_a_command_and_none_of_another_between_them() {
         timeout 30 sh -c 'until crm_resource --list-raw | grep -q first; do sleep 0.1; done'; \
         pcs resource create other ocf:pacemaker:Dummy >&2; \
         echo configure primitive second ocf:pacemaker:Dummy; echo resource stop CLUSTER_IP";
-    c.ok("nodo1", &format!("({lines}) | crm && crm_resource --wait"));
+    c.change("nodo1", &format!("({lines}) | crm"));
 
     let history = sessions(&c)[0].request("manage/checkpoints", "").page;
     let mut checkpoints =

@@ -77,9 +77,10 @@ fn failed_moves_give_their_cause_and_are_one_row_of_the_history() {
     c.ok("nodo1", "mkdir /run/here && pcs resource defaults update resource-stickiness=100");
     c.ok("nodo1", "pcs resource create LOCAL ocf:pacemaker:Dummy state=/run/here/state --wait=60");
     for language in LANGUAGES {
-        c.ok("nodo1", "pcs resource cleanup && crm_resource --wait");
+        c.change("nodo1", "pcs resource cleanup");
         c.browse(&scripts, &format!("failed-move.mjs {language}"));
-        c.ok("nodo1", "crm_resource --wait && test -e /run/here/state");
+        c.settle();
+        c.ok("nodo1", "test -e /run/here/state");
         assert!(!c.status().contains("standby"), "{}", c.state());
     }
 }
@@ -176,7 +177,7 @@ fn the_overview_shows_the_faulty_node_and_acts_in_two_clicks() {
     let Some((c, scripts)) = with_team("page-overview") else { return };
     c.ok("nodo1", DATABASE);
     for language in LANGUAGES {
-        c.ok("nodo1", "crm_resource --fail -r DB -N nodo2.example.com && crm_resource --wait");
+        c.change("nodo1", "crm_resource --fail -r DB -N nodo2.example.com");
         c.browse(&scripts, &format!("overview.mjs {language}"));
         assert!(!c.status().contains("Failed Resource Actions"), "{}", c.state());
     }

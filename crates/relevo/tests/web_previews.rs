@@ -154,7 +154,7 @@ fn an_outdated_form_does_not_fence_a_node_that_has_recovered() {
     assert_eq!(finished_actions(&c), 0);
 
     // The new preview can be applied.
-    c.ok("nodo1", "crm_resource --wait");
+    c.settle();
     let reboots = |c: &Cluster| c.lab.strips().unwrap().matches(" reboot ").count();
     let before = reboots(&c);
     dialogs[0].apply().apply();
@@ -165,7 +165,7 @@ fn an_outdated_form_does_not_fence_a_node_that_has_recovered() {
 fn moves_and_undo_are_applied_only_as_previewed() {
     const CHECK: &str = "--check '/usr/bin/test ! -e /run/sick' --fall 2";
     let Some(c) = cluster("page-stale-move", 2) else { return };
-    let configure = |line: &str| c.ok("nodo1", &format!("{line} && crm_resource --wait"));
+    let configure = |line: &str| c.change("nodo1", line);
     let await_health = || {
         c.until("both nodes are healthy", |c| c.ok("nodo1", "relevo vip").matches(": healthy").count() == 2);
     };
@@ -252,7 +252,7 @@ fn the_result_follows_the_address_to_the_next_node() {
         "nodo1",
         &format!("pcs stonith create power fence_lab pcmk_host_list='{NODE_1} {NODE_2}' --wait=60"),
     );
-    c.ok("nodo1", "pcs property set stonith-enabled=true && crm_resource --wait");
+    c.change("nodo1", "pcs property set stonith-enabled=true");
     let session = Session { c: &c, is_spanish: false, host: ADDRESS };
     let await_page_at = |node: &str| {
         let probe = format!("curl -sk --max-time 1 https://{ADDRESS}:2224/login");
@@ -269,7 +269,7 @@ fn the_result_follows_the_address_to_the_next_node() {
 
     session.log_in("").result().assert_page_has(&format!("Done.</strong> <code>relevo drain {first}"));
 
-    c.ok(&first, &format!("relevo drain {first}.example.com --undo && crm_resource --wait"));
+    c.change(&first, &format!("relevo drain {first}.example.com --undo"));
     let (second, first) = c.active_and_other();
     await_page_at(&second);
     session.log_in("");
@@ -281,7 +281,7 @@ fn the_result_follows_the_address_to_the_next_node() {
     // A fenced node takes its job with it. It boots so quickly that the address could start there again.
     c.ok(&first, "pcs resource meta CLUSTER_IP resource-stickiness=100");
     c.ok(&first, &format!("pcs constraint location CLUSTER_IP prefers {second}.example.com=50"));
-    c.ok(&first, "pcs resource clear CLUSTER_IP && crm_resource --wait");
+    c.change(&first, "pcs resource clear CLUSTER_IP");
     let own = Session { host: if first == "nodo1" { NODE_1 } else { NODE_2 }, ..session };
     own.log_in("");
     let dialog = session.preview(&format!("do=fence&node={first}.example.com"));

@@ -56,7 +56,7 @@ const SITE: &str = "pcs stonith create power fence_lab pcmk_host_list='nodo1.exa
     pcs constraint colocation add SITE with CLUSTER_IP; pcs constraint order CLUSTER_IP then SITE; \
     pcs resource create DB ocf:pacemaker:Stateful promotable --wait=30; \
     pcs constraint colocation add promoted DB-clone with CLUSTER_IP; \
-    pcs resource move CLUSTER_IP nodo1.example.com; crm_resource --wait";
+    pcs resource move CLUSTER_IP nodo1.example.com";
 
 /// `RELEVO_PICTURES=1` puts the screenshots into `docs/pictures`.
 #[test]
@@ -74,14 +74,16 @@ fn views_and_pictures_after_a_failover() {
                 && text.contains(&format!("Promoted: [ {node}"))
         });
     };
-    c.ok("nodo1", SITE);
+    // The last command fails if the address is already there.
+    c.run("nodo1", SITE);
+    c.settle();
     runs_on("nodo1");
     let killed = std::time::Instant::now();
     c.lab.kill("nodo1").unwrap();
     runs_on("nodo2");
     let observed_ms = killed.elapsed().as_millis();
     c.all_online();
-    c.ok("nodo2", "crm_resource --wait");
+    c.settle();
 
     let summary = |node: &str| -> serde_json::Value {
         serde_json::from_str(&c.ok(node, "relevo events --summary --json --since 1h CLUSTER_IP")).unwrap()
@@ -149,7 +151,7 @@ const RESTRICTED: &str = "pcs resource create HIDDEN ocf:pacemaker:Dummy fake=hu
     pcs constraint order HIDDEN then SHOWN id=o1; pcs constraint order SHOWN then CLUSTER_IP; \
     pcs acl role create all read xpath /cib; \
     pcs acl role create part deny xpath \"//*[@id='HIDDEN' or @first='HIDDEN']\"; \
-    pcs acl user create ana all part; pcs acl user create eva all; pcs acl enable; crm_resource --wait";
+    pcs acl user create ana all part; pcs acl user create eva all; pcs acl enable";
 
 #[test]
 fn history_and_logs_disclose_nothing_that_acls_hide() {
@@ -157,7 +159,7 @@ fn history_and_logs_disclose_nothing_that_acls_hide() {
     for node in ["nodo1", "nodo2"] {
         c.ok(node, "for u in ana eva; do useradd $u -G haclient; echo $u:pw | chpasswd; done");
     }
-    c.ok("nodo1", RESTRICTED);
+    c.change("nodo1", RESTRICTED);
     c.ok("nodo1", "crm_resource --fail -r HIDDEN -N $(crm_resource -W -r HIDDEN | sed 's/.*on: //')");
     c.until("the failure is an incident", |c| c.ok("nodo1", "relevo incidents").contains("HIDDEN"));
     let ask = |user: &str, more: &str, path: &str| {
@@ -265,7 +267,7 @@ fn the_health_check_answers_for_a_resource_on_this_node() {
 }
 
 /// Saves the exporter's metrics and Relevo's for an idle cluster.
-const METRICS: &str = "crm_resource --wait; rm -f /run/theirs; \
+const METRICS: &str = "rm -f /run/theirs; \
     (timeout 20 ha_cluster_exporter --web.listen-address=127.0.0.1:9664 > /run/exporter.log 2>&1 & echo $! > /run/exporter.pid); \
     for i in $(seq 50); do curl -s http://127.0.0.1:9664/metrics > /run/theirs && break; sleep 0.1; done; \
     kill $(cat /run/exporter.pid); \
@@ -273,11 +275,11 @@ const METRICS: &str = "crm_resource --wait; rm -f /run/theirs; \
     curl -sk -H \"Authorization: Bearer $token\" https://127.0.0.1:2224/metrics > /run/ours";
 
 /// A cluster with many kinds of resources, and subsequent changes to it.
-const STATES: [&str; 4] = [
+const STATES: [&str; 5] = [
     "pcs resource create WEB ocf:pacemaker:Dummy --group G; pcs resource create DB ocf:pacemaker:Stateful promotable; \
      pcs resource create OFF ocf:pacemaker:Dummy --disabled; pcs constraint location WEB prefers nodo2.example.com=50",
-    "pcs resource unmanage DB; pcs resource ban WEB nodo1.example.com; crm_resource --wait; \
-     crm_resource --fail -r CLUSTER_IP -N $(crm_resource -W -r CLUSTER_IP | sed 's/.*on: //'); sleep 1",
+    "pcs resource unmanage DB; pcs resource ban WEB nodo1.example.com",
+    "crm_resource --fail -r CLUSTER_IP -N $(crm_resource -W -r CLUSTER_IP | sed 's/.*on: //')",
     "pcs node standby nodo1.example.com; pcs node maintenance nodo2.example.com",
     "pcs property set maintenance-mode=true",
 ];
@@ -303,6 +305,7 @@ fn metrics_are_those_of_the_exporter() {
         all
     };
     let compare = |state: &str| {
+        c.settle();
         c.ok("nodo1", METRICS);
         let theirs = samples("theirs");
         assert!(theirs.len() > 60, "{state}: {theirs:?}");
@@ -550,7 +553,7 @@ fn a_preview_matches_the_result_and_has_a_reason() {
     let Some(c) = cluster("page-foreseen", 2) else { return };
     let is_on = |node: &str| {
         c.until(node, |c| c.run("nodo1", "crm_resource -W -r CLUSTER_IP").1.contains(node));
-        c.ok("nodo1", "crm_resource --wait");
+        c.settle();
     };
     let says = |line: &str, words: &str| {
         let text = c.ok("nodo1", line);

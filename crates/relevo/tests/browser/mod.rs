@@ -37,8 +37,11 @@ impl Cluster {
         assert!(!commands.is_empty(), "{output}");
         for command in commands {
             self.ok(node, command);
-            // This fails while the cluster is stopped.
-            self.run(node, "crm_resource --wait --timeout=30s");
+
+            let is_started = self.run(node, "cibadmin -Q").0 == 0;
+            if is_started {
+                self.settle();
+            }
         }
     }
 
