@@ -24,7 +24,7 @@ fn the_barrier_waits_for_actions_members_and_the_health() {
     assert_eq!(c.run("nodo1", "relevo lab settle --local --seconds 0").0, 1);
 
     c.change("nodo2", "rm /run/hold");
-    c.ok("nodo2", "test -e /run/probed && relevo lab settle --local");
+    c.ok("nodo2", "test -e /run/probed && PATH=/usr/bin:/bin /run/relevo/bin/relevo lab settle --local");
     assert!(complaint(&c, &["nodo1"]).contains("the members are"));
 
     // The daemon cannot replace a mount point.

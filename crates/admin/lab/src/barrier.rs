@@ -21,8 +21,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const IS_RUNNING: &str = "grep -qxsE 'pacemakerd|pacemaker-contr' /proc/[0-9]*/comm";
 /// Prints the file in which pacemakerd reports its assessment, as one line, and then the node's own CIB. A daemon that
 /// hangs must not hold up the barrier.
-const READ_NODE: &str = r#"echo "$(cat /run/relevo-incidents/assessed 2>/dev/null)"; exec timeout -k 1 10 cibadmin --query --local"#;
-const PING: &str = r#"exec timeout -k 1 10 crmadmin --status "$0" 2>&1"#;
+const READ_NODE: &str = r#"echo "$(cat /run/relevo-incidents/assessed 2>/dev/null)"; exec timeout -k 1 10 "$@" cibadmin --query --local"#;
+const PING: &str = r#"exec timeout -k 1 10 "$@" crmadmin --status "$0" 2>&1"#;
 
 /// What one node reports.
 struct Report {
@@ -38,7 +38,9 @@ type Observation<T> = std::result::Result<T, String>;
 impl Report {
     fn parse(host: &str, output: &Output) -> Observation<Report> {
         if !output.status.success() {
-            return Err(format!("{host} gives no CIB: {}", String::from_utf8_lossy(&output.stderr).trim()));
+            let error = String::from_utf8_lossy(&output.stderr);
+            let reason = if error.is_empty() { "it does not answer" } else { error.trim() };
+            return Err(format!("{host} gives no CIB: {reason}"));
         }
 
         let text = String::from_utf8_lossy(&output.stdout);
@@ -133,7 +135,9 @@ impl Nodes<'_> {
         match self {
             Nodes::OfLab(lab, _) => lab.exec(host, &["/bin/sh", "-c", script, argument]),
             Nodes::Local => {
-                let output = Command::new("/bin/sh").args(["-c", script, argument]).output();
+                // A minimal installation has no links for the tools, so the script gets this program as their prefix.
+                let program = sys::child::own_program();
+                let output = Command::new("/bin/sh").args(["-c", script, argument]).arg(program).output();
                 output.context(|| "cannot run /bin/sh".into())
             }
         }
