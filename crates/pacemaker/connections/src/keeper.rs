@@ -16,7 +16,7 @@ use crate::containers::Containers;
 use crate::departures::{Departure, Departures, Fate};
 use crate::network::Network;
 use crate::orphans::{Orphans, Outcome, Task, Told};
-use crate::report::{MAX_REPORTED, Report};
+use crate::report::{MAX_REPORTED, Report, in_parts};
 use crate::survey::{Scope, Side, Survey};
 use crate::{Connection, Message, Node, round};
 
@@ -175,7 +175,10 @@ impl Keeper {
             Input::Started { address, forwards_to } => self.handle_start(address, forwards_to),
             Input::Message { from, message } => {
                 self.departures.handle_message(now, self.node.id, from.id, &message);
-                self.orphans.handle_message(now, &from, &message);
+
+                // A node that has rebooted does not know its former connections, and the address may return to it at once.
+                let lost = self.orphans.handle_message(now, &from, &message);
+                self.send(in_parts(&lost, Message::Abandoned));
             }
             Input::Members { present, dead } => self.handle_members(present, &dead),
             Input::Fenced(node) => self.orphans.handle_fencing(&node),

@@ -93,3 +93,19 @@ fn idle_connections_survive_a_false_failover_from_the_preferred_node() {
     await_holder(&c, "nodo1");
     links.iter().for_each(Link::assert_alive);
 }
+
+#[test]
+fn a_holder_that_has_rebooted_tells_its_former_clients() {
+    let Some(c) = serving("connections-reboot", 2, "", "") else { return };
+    c.change("nodo1", &format!("relevo vip remove {IPV6} && pcs resource ban vip nodo2.example.com"));
+    let link = Server::on(&c, "nodo1").connect(&c, "host", IPV4, PORT);
+    std::thread::sleep(REPORTING_TIME);
+
+    c.lab.cut("nodo1").unwrap();
+    c.lab.kill("nodo1").unwrap();
+    c.lab.boot("nodo1").unwrap();
+    c.lab.heal("nodo1").unwrap();
+    c.ok("nodo1", "pcs cluster start");
+    c.until("the address has returned", |c| c.ok("nodo1", "ip -o addr").contains(IPV4));
+    link.assert_client_is_told();
+}

@@ -101,8 +101,9 @@ pub(crate) struct Orphans {
 }
 
 impl Orphans {
-    /// Call with the messages of the other nodes.
-    pub fn handle_message(&mut self, now: Instant, from: &Node, message: &Message) {
+    /// Call with the messages of the other nodes. Returns the connections that the sender turns out to have lost.
+    pub fn handle_message(&mut self, now: Instant, from: &Node, message: &Message) -> Vec<Connection> {
+        let mut lost = Vec::new();
         let peer = self.peers.entry(from.id).or_default();
         peer.name.clone_from(&from.name);
 
@@ -118,6 +119,7 @@ impl Orphans {
                     if batch.evidence == Evidence::Returning {
                         batch.evidence = Evidence::Lost;
                         batch.due = now;
+                        lost.extend(&batch.connections);
                     }
                 }
             }
@@ -146,7 +148,9 @@ impl Orphans {
             }
             Message::Offer(_) | Message::Taken { .. } => {}
         }
+
         self.batches.retain(|batch| !batch.connections.is_empty());
+        lost
     }
 
     /// A node has left the cluster, after it had been silent for this long.
