@@ -144,11 +144,14 @@ fn readers<'a>(
 /// where the check fails.
 fn of_tested_services(former: &ClusterState, state: &ClusterState, changes: &[Change]) -> Vec<Doubt> {
     let cib = &state.config.cib;
+    let resources = Resource::all(&former.config.cib).chain(Resource::all(cib));
+    let by_id = BTreeMap::from_iter(resources.map(|it| (it.id(), it)));
     let is_service = |change: &&Change| {
-        let resource =
-            [cib, &former.config.cib].into_iter().find_map(|cib| Resource::find(cib, &change.resource));
+        let resource = by_id.get(change.resource.as_str()).copied();
         resource.is_none_or(|it| Part::of(it).is_none() && Part::by_agent(it) != Some(Part::Address))
     };
+    let of_services = Vec::from_iter(changes.iter().filter(is_service));
+    let targets = BTreeSet::from_iter(of_services.iter().flat_map(|change| &change.to));
     let tests_service = |check: &vip::Check<'_>| {
         ["check", "command"].iter().any(|name| check.resource.parameter(name).is_some())
     };
@@ -162,10 +165,11 @@ fn of_tested_services(former: &ClusterState, state: &ClusterState, changes: &[Ch
 
         let holders = &state.resource_state(leader).active_on;
         let holds = |node: &String| holders.iter().any(|it| state.node_name(*it) == node);
-        let fails = |node: &String| vip.results(node).iter().any(|it| it.level == Some(vip::Level::Failed));
-        for change in changes.iter().filter(is_service) {
+        let fails = |node: &&String| vip.results(node).iter().any(|it| it.level == Some(vip::Level::Failed));
+        let failing = Vec::from_iter(targets.iter().copied().filter(fails));
+        for change in &of_services {
             let stops_on = if change.kind == Kind::Restart { &change.to } else { &change.from };
-            if stops_on.iter().any(holds) || change.to.iter().any(fails) {
+            if stops_on.iter().any(holds) || change.to.iter().any(|node| failing.contains(&node)) {
                 addresses.entry(&change.resource).or_default().push(vip.id.into());
             }
         }
