@@ -1,6 +1,6 @@
 //! The next step for each kind of problem, unless the scheduler's reason or an agent's failure gives a more precise one.
 
-use health::{Level, Origin, Problem, Reason};
+use health::{Circumstance, Level, Origin, Problem, Reason};
 use status::Remedy;
 use wording::Advice;
 
@@ -19,6 +19,9 @@ pub(crate) fn of(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
     Some(match (&problem.reason, problem.resource.clone()) {
         // A cleanup would erase the failure for which the node is being fenced.
         (_, Some(id)) if snapshot.health.problems.iter().any(is_unclean) => Remedy::ExplainResource(id),
+        (_, Some(id)) if matches!(problem.circumstance, Some(Circumstance::LostInMaintenance { .. })) => {
+            end_of_maintenance(id, node, snapshot)
+        }
         (Reason::CheckFailed { .. }, _) => of_check(problem, snapshot),
         (Reason::Flapping { .. }, Some(id)) => Remedy::ShowEvents(id),
         (Reason::FenceDeviceFailed, Some(id)) => Remedy::RecheckFenceDevice(id),
@@ -45,6 +48,17 @@ pub(crate) fn of(problem: &Problem, snapshot: &Snapshot) -> Option<Remedy> {
         (Reason::Unreadable, _) => return None,
         _ => Remedy::ShowMembers,
     })
+}
+
+/// The step that lets the cluster recover a service which has run on this node.
+fn end_of_maintenance(id: String, node: &str, snapshot: &Snapshot) -> Remedy {
+    if snapshot.is_maintenance {
+        Remedy::SetProperty { name: "maintenance-mode", value: false }
+    } else if snapshot.node(node).is_some_and(|it| it.is_maintenance) {
+        Remedy::EndMaintenance(node.into())
+    } else {
+        Remedy::ExplainResource(id)
+    }
 }
 
 /// Whether a service only waits for an operation that is within its timeout.

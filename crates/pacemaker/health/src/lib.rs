@@ -329,12 +329,21 @@ impl Health {
         self.problems.iter().filter(move |problem| problem.resource.as_deref() == Some(resource))
     }
 
+    /// The first address of a resource's virtual IP. The further ones do not repeat its problems.
+    fn first_address(&self, resource: &str) -> Option<&str> {
+        Some(self.virtual_ip_of(resource)?.1.first()?)
+    }
+
+    /// The problems of a resource, and for an address also those that it shares with the first one.
+    fn shared_problems_of<'a>(&'a self, resource: &'a str) -> impl Iterator<Item = &'a Problem> {
+        let of_first = self.first_address(resource).into_iter().flat_map(|id| self.problems_of(id));
+        self.problems_of(resource).chain(of_first)
+    }
+
     /// The failure of an address's check on a node.
     #[must_use]
     pub fn failed_check<'a>(&'a self, resource: &'a str, node: &str) -> Option<&'a Problem> {
-        let first = self.virtual_ip_of(resource).and_then(|(_, addresses)| addresses.first());
-        let mut problems =
-            self.problems_of(resource).chain(first.into_iter().flat_map(|id| self.problems_of(id)));
+        let mut problems = self.shared_problems_of(resource);
         problems.find(|it| it.is_failed_check() && it.node.as_deref() == Some(node))
     }
 

@@ -114,6 +114,38 @@ fn a_service_that_is_stopped_in_maintenance_sends_nothing_under_an_older_warning
 }
 
 #[test]
+fn the_step_for_a_service_that_is_lost_in_maintenance_ends_that_mode() {
+    let on =
+        |nodes: &[&[&str]]| with_property(&cluster(&primitives(&["a"]), nodes), "maintenance-mode", "true");
+    let mut dc = Dc::new(2, 1);
+    dc.run(&on(&[&[], &["a"]]));
+    dc.note(json!({"event": "lost", "node": "n2", "resources": {"a": {"nodes": ["n2"]}}}));
+
+    let all = blocks(&dc.run(&on(&[&[], &["offline"]])));
+    let block = all.iter().find(|it| it.concat().contains("maintenance prevents its recovery")).unwrap();
+    assert_eq!(block.last().unwrap(), "pcs property set maintenance-mode=false");
+}
+
+#[test]
+fn all_addresses_of_a_virtual_ip_stay_down_until_they_run() {
+    let second = "<primitive id='b' class='ocf' provider='heartbeat' type='IPaddr2'><meta_attributes id='b-m'>\
+        <nvpair id='b-o' name='relevo-vip' value='a'/></meta_attributes></primitive></resources>";
+    let on = |nodes: &[&[&str]]| {
+        with_property(&address(&[], nodes).replace("</resources>", second), "maintenance-mode", "true")
+    };
+    let mut dc = Dc::new(2, 1);
+    assert_eq!(dc.run(&on(&[&[], &["a", "b"]])).health.virtual_ips["a"], ["a", "b"]);
+
+    let resources = json!({"a": {"nodes": ["n2"]}, "b": {"nodes": ["n2"]}});
+    dc.note(json!({"event": "lost", "node": "n2", "resources": resources}));
+    dc.run(&on(&[&[], &["offline"]]));
+
+    let outages =
+        Vec::from_iter(dc.incident().outages.iter().map(|it| (it.resource.as_str(), it.is_ongoing())));
+    assert_eq!(outages, [("a", true), ("b", true)]);
+}
+
+#[test]
 fn a_warning_during_an_outage_is_not_titled_as_that_outage() {
     let on = |nodes: [&[&str]; 2]| address(&[HTTP], &nodes);
     let mut dc = Dc::new(2, 1);

@@ -156,7 +156,8 @@ impl Outages {
             troubles.extend(problem.resource.as_deref().map(|id| (id, problem)));
         }
         for id in self.services.keys().cloned().collect::<Vec<_>>() {
-            self.correct(health, &id, troubles.get(&*id).copied(), now_ms);
+            let trouble = troubles.get(&*id).or_else(|| troubles.get(health.first_address(&id)?));
+            self.correct(health, &id, trouble.copied(), now_ms);
             self.note_kept_address(health, &id);
         }
         self.services.retain(|id, _| health.primitives.get(id).is_some_and(|it| it.is_service));
@@ -226,7 +227,7 @@ impl Outages {
         let Some(Service { outage: Some(outage), is_confirmed, .. }) = self.services.get_mut(id) else {
             return;
         };
-        *is_confirmed |= health.problems_of(id).any(|it| {
+        *is_confirmed |= health.shared_problems_of(id).any(|it| {
             it.origin == Origin::Fault
                 && matches!(it.reason, Reason::NotRunning | Reason::Unconfirmed | Reason::Pinned)
         });
