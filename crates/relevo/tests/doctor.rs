@@ -197,3 +197,22 @@ fn a_node_without_pacemaker_gets_the_checks_of_corosync() {
     let (status, text) = c.run("nodo1", "relevo doctor");
     assert!(status == 1 && text.contains("systemctl start corosync") && !text.contains("pcs "), "{text}");
 }
+
+#[test]
+fn an_address_whose_dependent_needs_quorum_is_named() {
+    let output = |constraints: &str| {
+        let cib = format!(
+            "<cib><configuration><resources><primitive id='app' class='ocf' provider='pacemaker' type='Dummy'/>\
+             <primitive id='vip' class='ocf' provider='heartbeat' type='IPaddr2'><meta_attributes id='m'>\
+             <nvpair id='o' name='relevo-vip' value='vip'/><nvpair id='r' name='requires' value='nothing'/>\
+             </meta_attributes></primitive></resources><constraints>{constraints}</constraints></configuration></cib>"
+        );
+        of_configuration(&cib).1
+    };
+
+    let bound = output("<rsc_colocation id='c' rsc='app' with-rsc='vip' score='INFINITY'/>");
+    assert!(bound.contains("pcs resource meta vip relevo-vip-quorum=false"), "{bound}");
+
+    let free = output("");
+    assert!(free.contains("supports everything") && !free.contains("quorum"), "{free}");
+}

@@ -348,6 +348,11 @@ fn from_the_newest_release() {
     fail_over_and_back(&c, &old, &new);
     backup_is_restored(&c, &resources);
     assert_eq!(fencings(&c).len(), 2, "only the hangs lead to fencing");
+
+    let is_unfinished = || c.run("nodo1", "relevo doctor --local").1.contains("has been replaced");
+    assert!(!is_unfinished());
+    c.ok("nodo1", "cd /run/installed && cp relevo next && mv next relevo");
+    assert!(is_unfinished());
 }
 
 fn newest_release() -> &'static str {

@@ -30,10 +30,17 @@ pub fn name_after_first_argument() {
     }
 }
 
-/// The kernel marks the path of a running program whose file has been replaced.
+/// The kernel appends this to the path of a running program whose file has been replaced.
+const REPLACED: &str = " (deleted)";
+
 fn replaced(path: PathBuf) -> PathBuf {
-    const MARK: &str = " (deleted)";
-    path.to_str().and_then(|text| text.strip_suffix(MARK)).map(PathBuf::from).unwrap_or(path)
+    path.to_str().and_then(|text| text.strip_suffix(REPLACED)).map(PathBuf::from).unwrap_or(path)
+}
+
+/// Whether a process runs a program whose file has been replaced since its start.
+pub fn runs_replaced_program(pid: u32) -> bool {
+    std::fs::read_link(format!("/proc/{pid}/exe"))
+        .is_ok_and(|path| path.to_string_lossy().ends_with(REPLACED))
 }
 
 /// Where a child's output goes.

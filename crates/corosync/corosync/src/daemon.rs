@@ -23,7 +23,9 @@ use crate::state_writer::StateWriter;
 use crate::stats::{Counters, ScheduleMisses};
 use crate::transport::Transport;
 
-pub use background::{announce_ready, announce_service, background, is_background, withdraw_service};
+pub use background::{
+    PID_FILE, announce_ready, announce_service, background, is_background, withdraw_service,
+};
 pub use start::{Options, StartError, check, check_content, missing_address, read_config, start};
 
 /// Why the daemon exits. The values are upstream's exit statuses.

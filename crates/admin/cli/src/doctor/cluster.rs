@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use cib_model::resource::Resource;
+use cib_model::vip::{QuorumReason, QuorumRules};
 use pacemaker_client::{Cib, Place};
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, NodeSbd};
@@ -75,6 +76,28 @@ pub(super) fn addresses_bound_to_quorum(cib: &Document, silenced: &Silenced) -> 
             address.id,
             request.shown_command()
         ));
+    }
+    warnings
+}
+
+/// The virtual IPs that need quorum only because of their dependents. A preview cannot show this rule, because it takes effect
+/// only after a fault.
+pub(super) fn addresses_bound_by_dependents(cib: &Document) -> Vec<String> {
+    let rules = QuorumRules::new(cib, Settings::default().now());
+
+    let mut warnings = Vec::new();
+    for address in cib_model::vip::all(cib) {
+        let quorum = rules.of(&address);
+        if quorum.reason == QuorumReason::Dependents {
+            warnings.push(format!(
+                "{} needs quorum because of its dependents ({}), so a node that starts alone does not serve it. To serve it \
+                 without them:\n    pcs resource meta {} {}=false",
+                address.id,
+                quorum.dependents.join(", "),
+                address.leader.id(),
+                cib_model::vip::QUORUM
+            ));
+        }
     }
     warnings
 }

@@ -151,6 +151,7 @@ fn run(call: &Call) -> i32 {
     findings.extend(expiring_certificates().filter(|_| !call.has(RESOURCES)));
     findings.extend(cib.iter().filter(|_| is_live).flat_map(addresses::conflicts));
     findings.extend(cib.iter().filter(|_| !call.has(RESOURCES)).flat_map(kernel::missing_features));
+    warnings.extend(unfinished_upgrade().filter(|_| !call.has(RESOURCES)));
     let timeouts = Detection::read().ok().flatten().filter(|_| !call.has(RESOURCES));
     let paths = admin::Paths::default();
     let own_sbd = match (!call.has(RESOURCES)).then(|| admin::sbd::local::state(&paths)).transpose() {
@@ -243,6 +244,17 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, call: &Call) -> Vec<Chec
     findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), uses_pcs, silenceable));
     findings.extend(network().into_iter().map(|finding| silenceable(Code::Network, finding)));
     findings
+}
+
+/// A warning if the daemons are older than the installed program. Pacemaker cannot be older than its Corosync.
+fn unfinished_upgrade() -> Option<String> {
+    let pid = std::fs::read_to_string(corosync::daemon::PID_FILE).ok()?.trim().parse().ok()?;
+    sys::child::runs_replaced_program(pid).then(|| {
+        format!(
+            "{} still runs the cluster with a program that has been replaced. Next: relevo rolling --restart",
+            here()
+        )
+    })
 }
 
 /// The certificates of Pacemaker and pcsd that expire within 30 days.

@@ -40,6 +40,7 @@ pub(super) fn before_migration() -> (Vec<Check>, Vec<String>) {
     }
     let mut changes = cib.as_ref().map(|cib| preview(cib, &mut findings)).unwrap_or_default();
     changes.extend(cib.iter().flat_map(super::cluster::untied_primaries));
+    changes.extend(cib.iter().flat_map(super::cluster::addresses_bound_by_dependents));
     // The check below reports a file that cannot be read.
     if is_local && let Ok(file) = corosync_conf::File::read(CONFIGURATION) {
         changes.extend(super::readings::differences(&file, &admin::Paths::default().corosync_authkey));

@@ -49,6 +49,7 @@ reports! {
             "after the work on {node}, these resources were not running: {}. Maintenance mode was ended to recover them",
             resources.join(", ")
         ),
+        NotRestarted { node: String } = Other("The restart of {node} is postponed"),
         Down { problem: String } = Other("A service is down: {problem}"),
         Remains { problem: String } = Other("A problem remains: {problem}"),
         MayAccept = Other("To accept these changes, add --accept-changes to 'relevo rolling resume'"),
@@ -390,7 +391,10 @@ impl<'a> Run<'a> {
         // The new program is installed and the node still has its attributes, so any change is the scheduler's decision.
         if View::load(env)?.require_online(node).is_ok() {
             self.probe(env, node)?;
-            self.require_no_surprise(env, node)?;
+            if let Err(error) = self.require_no_surprise(env, node) {
+                env.warn(RunReport::NotRestarted { node: node.into() });
+                return Err(error);
+            }
         }
         self.run(env, node, "restart", RESTART_SERVICES)
     }

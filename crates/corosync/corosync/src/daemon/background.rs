@@ -44,7 +44,7 @@ pub fn background(args: &[OsString]) -> io::Result<i32> {
 }
 
 /// The same PID file as upstream's.
-const PID_FILE: &str = "/run/corosync.pid";
+pub const PID_FILE: &str = "/run/corosync.pid";
 
 /// Notifies systemd that the daemon is ready, and writes the PID file.
 pub fn announce_service() {
