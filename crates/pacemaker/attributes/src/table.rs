@@ -119,6 +119,9 @@ pub struct Attributes {
     /// Attributes with a running delay, and when it expires.
     delayed: BTreeSet<(u64, String)>,
     published: VecDeque<Change>,
+    /// The values that were removed while this node was not the writer, and that the CIB may still have: the node's id, by
+    /// lowercase node name and attribute.
+    removed: BTreeMap<String, BTreeMap<String, String>>,
     /// How many attributes were visited to write some.
     #[cfg(test)]
     visits: usize,
@@ -136,6 +139,10 @@ impl Attributes {
             return None;
         }
         let mut status = Status::default();
+        if self.is_writer {
+            self.delete_removed(&mut status);
+        }
+
         for name in std::mem::take(&mut self.unwritten) {
             #[cfg(test)]
             {
@@ -152,6 +159,22 @@ impl Attributes {
             }
         }
         (!status.is_empty()).then_some(status)
+    }
+
+    /// Deletes the former values of nodes that have returned. No writer has done so if a node left during an election, and its
+    /// old shutdown request would then stop it again. The controller deletes the values of nodes that are still absent.
+    fn delete_removed(&mut self, status: &mut Status) {
+        for (key, removed) in std::mem::take(&mut self.removed) {
+            if self.table.values().all(|attribute| !attribute.values.contains_key(&key)) {
+                continue;
+            }
+
+            for (name, node_id) in removed {
+                if let Some(attribute) = self.table.get(&name).filter(|it| !it.values.contains_key(&key)) {
+                    status.add(&name, &attribute.definition, &node_id, None);
+                }
+            }
+        }
     }
 
     /// The next change that has become due for the CIB, whether or not this node writes it.
@@ -302,8 +325,11 @@ impl Attributes {
     /// Forgets all values of a node. The attributes themselves stay, with their delays and definitions.
     pub fn remove_node(&mut self, node: &str) {
         let key = node.to_ascii_lowercase();
-        for attribute in self.table.values_mut() {
-            attribute.values.remove(&key);
+        for (name, attribute) in &mut self.table {
+            let Some(value) = attribute.values.remove(&key) else { continue };
+            if !self.is_writer && !attribute.definition.is_private && !value.node_id.is_empty() {
+                self.removed.entry(key.clone()).or_default().insert(name.clone(), value.node_id);
+            }
         }
     }
 

@@ -28,6 +28,25 @@ fn written(attributes: &mut Attributes) -> Vec<String> {
 }
 
 #[test]
+fn a_new_writer_deletes_the_former_values_of_a_node_that_has_returned() {
+    let first_write = |has_returned: bool| {
+        let mut attributes = Attributes::new();
+        set(&mut attributes, 0, &update("score", Some("10")));
+        set(&mut attributes, 0, &update("shutdown", Some("1800000000")));
+        attributes.remove_node("n1");
+        if has_returned {
+            set(&mut attributes, 0, &update("score", Some("5")));
+        }
+
+        attributes.set_writer(true);
+        written(&mut attributes)
+    };
+
+    assert_eq!(first_write(true), ["-", "5"]);
+    assert!(first_write(false).is_empty(), "a node that was removed must not reappear in the status");
+}
+
+#[test]
 fn the_writer_writes_each_change_once() {
     let mut attributes = Attributes::new();
     set(&mut attributes, 0, &update("#feature-set", Some("3.16.1")));
