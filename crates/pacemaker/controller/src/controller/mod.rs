@@ -221,7 +221,7 @@ impl Controller {
         self.run_graphs(env);
 
         if self.is_dc() {
-            if !self.is_evicting() {
+            if !self.is_evicting() || self.evicts_restarted_node() {
                 self.integration.advance(&mut self.cx, env);
             }
             self.schedule_if_ready(env);

@@ -134,6 +134,13 @@ impl Controller {
         self.eviction.is_some() || self.transitions.graphs().iter().any(Graph::is_urgent)
     }
 
+    /// Whether those stops run on a node whose controller has restarted. It reports their results only after it has joined.
+    pub(super) fn evicts_restarted_node(&self) -> bool {
+        let urgent = self.transitions.graphs().iter().filter(|graph| graph.is_urgent());
+        let mut hosts = urgent.flat_map(Graph::running).filter_map(|it| self.cx.peers.by_name(it.host()));
+        hosts.any(|peer| self.returns.is_awaited(peer.id))
+    }
+
     pub(super) fn blocker(&self, env: &Env<'_>) -> Option<Blocker> {
         let peers = &self.cx.peers;
         if peers.next_return_ms().is_some() {
