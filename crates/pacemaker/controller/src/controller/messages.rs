@@ -188,7 +188,7 @@ impl Controller {
         if self.returns.note_confirmation(from, env.now_ms, join::busy_ms(message)) {
             let ours = join::known_actions(message).filter(|key| key.uuid == self.cx.config.uuid);
             let known = ours.map(|key| (key.transition, key.action)).collect();
-            self.transitions.fail_forgotten_actions(&name, &known);
+            self.transitions.handle_forgotten_actions(&name, &known);
         }
 
         self.write_node_states(env, &[from], "do_state_transition");

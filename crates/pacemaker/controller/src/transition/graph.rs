@@ -715,6 +715,22 @@ impl Graph {
         lost
     }
 
+    /// Handles an action of which its restarted node knows nothing. A post-notification is sent again, because the instance has
+    /// kept running and may depend on it, as a replica does to find the new primary.
+    pub fn repeat_or_fail(&mut self, id: i32) {
+        let is_post_notification = |action: &Action| action.is_promised && action.operation == Task::Notify;
+        if !self.actions.get(&id).is_some_and(is_post_notification) {
+            return self.fail_lost(id);
+        }
+
+        self.confirm(id, true);
+        if let Some(action) = self.actions.get_mut(&id) {
+            action.fired = false;
+            action.confirmed = false;
+            self.ready.insert((action.place, id));
+        }
+    }
+
     /// Fails an action whose result will never arrive. As after any failure, the other instances still get their
     /// post-notifications. A `migrate_from` does not follow, because the `migrate_to` may never have run.
     pub fn fail_lost(&mut self, id: i32) {

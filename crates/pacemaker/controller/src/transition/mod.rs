@@ -287,15 +287,15 @@ impl Transitions {
         self.attempts.end_those_of(node);
     }
 
-    /// Fails the actions that were sent to a node before it crashed, except those that it knows by transition and id.
-    pub fn fail_forgotten_actions(&mut self, node: &str, known: &BTreeSet<(i32, i32)>) {
+    /// Fails or repeats the actions that were sent to a node before it crashed, except those that it knows by transition and id.
+    pub fn handle_forgotten_actions(&mut self, node: &str, known: &BTreeSet<(i32, i32)>) {
         for graph in &mut self.graphs {
             let sent =
                 graph.running().filter(|action| action.kind == Kind::Resource && action.host() == node);
             let lost: Vec<i32> =
                 sent.map(|action| action.id).filter(|id| !known.contains(&(graph.id, *id))).collect();
             for id in lost {
-                graph.fail_lost(id);
+                graph.repeat_or_fail(id);
             }
         }
         self.attempts.end_those_of(node);

@@ -114,6 +114,23 @@ fn an_aborted_graph_waits_for_what_runs() {
 
 /// An agent such as DRBD's expects a post-notification for every pre-notification.
 #[test]
+fn only_a_post_notification_is_repeated_for_a_restarted_node() {
+    let text = "<transition_graph>\
+        <synapse id='0'><action_set><rsc_op id='1' operation='notify' on_node='n1'/></action_set></synapse>\
+        <synapse id='1' priority='1000000'><action_set><rsc_op id='2' operation='notify' on_node='n1'/></action_set></synapse>\
+        <synapse id='2' priority='1000000'><action_set><rsc_op id='3' operation='start' on_node='n1'/></action_set></synapse>\
+        </transition_graph>";
+    let mut graph = Graph::read_some(&Document::parse(text).unwrap(), 7, |_| true);
+    assert_eq!(graph.fire(0), [1, 2, 3]);
+
+    for id in 1..=3 {
+        graph.repeat_or_fail(id);
+    }
+    assert_eq!(graph.fire(0), [2]);
+    assert!(graph.confirm(2, false) && graph.is_over());
+}
+
+#[test]
 fn a_pre_notification_is_followed_by_its_post_notification() {
     let synapse = |id: i32, priority: &str, action: &str, input: &str| {
         format!(
