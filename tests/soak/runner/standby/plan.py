@@ -100,7 +100,10 @@ def random_faults(random: Random, setup: Setup, allowed: list[str]) -> Plan:
 
     # An administrator would not continue a removal if the node failed meanwhile. As upstream, a pair's standby that is
     # cut off at the end of its shutdown is not fenced, and so it fences the active node.
-    played_alone = ("remove", "reboot") if setup.has_fence_races else ("remove",)
+    played_alone = ["remove", "reboot"] if setup.has_fence_races else ["remove"]
+    # An upstream standby that rejoins while it cannot create processes fails its probes, which restarts the services.
+    if setup.upstream_nodes:
+        played_alone.append("nofork")
     if first.kind not in played_alone and random.random() < 0.3:
         candidates = [choice for choice in candidates if choice.kind not in (first.kind, *played_alone)]
         if candidates:
