@@ -620,6 +620,10 @@ impl<'a, 't> Assessment<'a, 't> {
             .iter()
             .filter(|it| it.is_on_gain || matches!(it.reason, Reason::CheckFailed { since_ms: Some(_) }));
         nodes.retain(|node| failing.clone().all(|it| it.node.as_ref() != Some(node)));
+        // An instance that is starting counts as active, and its start is scheduled again.
+        nodes.sort();
+        nodes.dedup();
+
         let keeps_quorum = crate::nodes::quorum(self.state, self.facts).is_none();
         let is_blocked = crate::nodes::unfenceable(self.state, self.facts).is_some();
         if nodes.is_empty() || !keeps_quorum || is_blocked { Failover::Nowhere } else { Failover::To(nodes) }

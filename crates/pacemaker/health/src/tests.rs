@@ -348,6 +348,15 @@ fn a_configured_node_that_has_never_joined_is_missing() {
 }
 
 #[test]
+fn a_node_on_which_an_instance_is_starting_is_one_failover_target() {
+    let clone = format!("<clone id='c'>{}</clone>", primitive("a", ""));
+    let starting = cib(&clone, "", ["a:start:0", "a:start:193"])
+        .replace("call-id='1' op-status='0' rc-code='193'", "call-id='-1' op-status='-1' rc-code='193'");
+
+    assert_eq!(health(&starting, &[]).primitives["a"].failover, Failover::To(vec!["n2".into()]));
+}
+
+#[test]
 fn only_a_location_constraint_excuses_a_stranded_service() {
     let units = |id: &str| {
         format!("<utilization id='{id}-u'><nvpair id='{id}-c' name='cpu' value='1'/></utilization>")
