@@ -384,7 +384,8 @@ fn a_restart_moves_nothing_until_that_is_accepted() {
 
     // The constraint stands for a scheduler that decides differently.
     let work = "--restart --run 'crm_resource --move -r app -N nodo2.example.com'";
-    fails(&c, &format!("{ROLLING} {work}"), MOVE);
+    let (status, text) = c.run("nodo1", &format!("{ROLLING} {work}"));
+    assert!(status == 1 && text.contains(MOVE) && text.contains("is postponed"), "{text}");
     assert!(c.ok("nodo2", "relevo doctor --resources").contains(MOVE));
     c.ok("nodo1", "grep original /run/app/state && crm_attribute -q -n maintenance-mode | grep true");
 

@@ -90,7 +90,7 @@ pub(super) fn addresses_bound_by_dependents(cib: &Document) -> Vec<String> {
         let quorum = rules.of(&address);
         if quorum.reason == QuorumReason::Dependents {
             warnings.push(format!(
-                "{} needs quorum because of its dependents ({}), so a node that starts alone does not serve it. To serve it \
+                "{} needs quorum because of its dependents ({}), so a node without quorum does not serve it. To serve it \
                  without them:\n    pcs resource meta {} {}=false",
                 address.id,
                 quorum.dependents.join(", "),

@@ -13,8 +13,10 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 reports! {
     enum LockReport {
-        Held { node_id: u32, pid: u32 } =
-            Other("'relevo rolling' or 'relevo drain' is already running, as process {pid} on the node with id {node_id}"),
+        Held { node_id: u32, pid: u32 } = Other(
+            "'relevo rolling' or 'relevo drain' is already running, as process {pid} on the node with id {node_id}. Wait until \
+             it ends, or interrupt it there, and then repeat this command"
+        ),
         Failed { reason: String } = Other("cannot reach Corosync on this node ({reason}); use a node on which the cluster runs"),
     }
 }
