@@ -2,6 +2,7 @@
 
 import ctypes
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -221,7 +222,8 @@ class Lab:
             return False
         if ":" in address:
             return IPv6Address(address).packed.hex() in read_text(init / "net/if_inet6")
-        return f"-- {address}\n" in read_text(init / "net/fib_trie")
+        # The kernel uses only the first route of an address, and one of the type "throw" makes it a foreign one.
+        return re.search(rf"-- {re.escape(address)}\n(?!.* THROW\n)", read_text(init / "net/fib_trie")) is not None
 
     def read_directory(self, host: str, directory: str, inner: str = "") -> dict[str, str]:
         """The content of each entry of a directory, or of the file `inner` in it. Empty while the host is off."""

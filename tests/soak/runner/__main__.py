@@ -50,6 +50,7 @@ STANDBY_SELF_TESTS = (
     ("0 6 slow active app start 3; 0.2 2 crash active app", 5, {Verdict.UNSERVED}),
 )
 VIP_SELF_TESTS = (("0 0 sabotage app unserved; 1 4 sick app", 10, {Verdict.UNSERVED}),)
+FENCED_VIP_SELF_TESTS = (("0 20 strip dc lies; 0.2 20 partition app both", 1, {Verdict.TWICE}),)
 # Log messages that no sabotage can cause, and whether each is a panic. Upstream logs the second when a step kills its
 # scheduler.
 LOG_SELF_TESTS = (
@@ -217,6 +218,7 @@ def self_test(run: Run) -> bool:
         (Setup(), SELF_TESTS),
         (Setup(spares_active_node=True), STANDBY_SELF_TESTS),
         (Setup(Topology.FILE, has_only_address=True), VIP_SELF_TESTS),
+        (Setup(has_only_address=True), FENCED_VIP_SELF_TESTS),
     ):
         for text, patience_s, expected in tests:
             case = Run(run.program, setup, patience_s, run.logs / "self-test", keeps_failed_lab=False)

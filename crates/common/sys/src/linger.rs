@@ -39,9 +39,20 @@ pub fn allow_sending(ip: IpAddr, time: Duration) -> Result<()> {
     let lifetimes = [seconds(time), seconds(time), [0; 4], [0; 4]].concat();
     let copy = copy(libc::RTM_NEWADDR, REPLACE, ip).attribute(libc::IFA_CACHEINFO, &lifetimes);
 
-    let mut kernel = Rtnl::open()?;
-    kernel.0.request(copy)?;
-    remove(&mut kernel, local_route(libc::RTM_DELROUTE, libc::NLM_F_ACK, ip, libc::RT_TABLE_LOCAL.into()))
+    // The kernel adds a local route with the copy, and would answer ARP requests until that has been deleted. An earlier route of
+    // the type `throw` hides it meanwhile. The requests are one system call, so no crash can leave either route behind.
+    let append = libc::NLM_F_CREATE | libc::NLM_F_APPEND | libc::NLM_F_ACK;
+    let requests = vec![
+        throw_route(libc::RTM_NEWROUTE, append, ip),
+        copy,
+        local_route(libc::RTM_DELROUTE, libc::NLM_F_ACK, ip, libc::RT_TABLE_LOCAL.into()),
+        throw_route(libc::RTM_DELROUTE, libc::NLM_F_ACK, ip),
+    ];
+    match Rtnl::open()?.0.batch(requests) {
+        // A copy that existed already gets no new route.
+        Ok(()) | Err(Errno::SRCH) => Ok(()),
+        Err(error) => Err(error),
+    }
 }
 
 /// Delivers the TCP segments for this address that arrive on the interface. For IPv6 the kernel ends that after `time`; for
@@ -120,6 +131,15 @@ fn local_route(kind: u16, flags: i32, ip: IpAddr, table: u32) -> Message {
         .attribute(libc::RTA_TABLE, &table.to_ne_bytes())
 }
 
+/// A route in the table `local` that ends the lookup there.
+fn throw_route(kind: u16, flags: i32, ip: IpAddr) -> Message {
+    let (family, address) = family_and_bytes(ip);
+    // struct rtmsg.
+    let body =
+        [family, 32, 0, 0, libc::RT_TABLE_LOCAL, 0, libc::RT_SCOPE_UNIVERSE, libc::RTN_THROW, 0, 0, 0, 0];
+    Message::new(kind, flags, &body).attribute(libc::RTA_DST, &address)
+}
+
 fn rule(kind: u16, flags: i32, ip: IpAddr) -> Message {
     let (family, address) = family_and_bytes(ip);
     // struct fib_rule_hdr.
@@ -128,4 +148,50 @@ fn rule(kind: u16, flags: i32, ip: IpAddr) -> Message {
         .attribute(FRA_DST, &address)
         .attribute(FRA_PRIORITY, &RULE_PRIORITY.to_ne_bytes())
         .attribute(FRA_TABLE, &TABLE.to_ne_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::{Ipv4Addr, UdpSocket};
+
+    use super::*;
+    use crate::namespace::{Kinds, unshare};
+
+    const IP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 10));
+
+    /// A socket can be bound to just those addresses for which the kernel answers ARP requests.
+    fn is_local() -> bool {
+        UdpSocket::bind((IP, 0)).is_ok()
+    }
+
+    fn add_and_remove_copies() {
+        for _ in 0..200 {
+            allow_sending(IP, Duration::from_secs(60)).unwrap();
+            allow_sending(IP, Duration::from_secs(60)).unwrap();
+            stop_sending(IP).unwrap();
+        }
+    }
+
+    #[test]
+    fn a_copy_is_not_local_at_any_moment() {
+        if !test_support::has_root() {
+            return;
+        }
+
+        let in_own_network = || {
+            unshare(Kinds::NET).unwrap();
+            Rtnl::open().unwrap().set_up(LOOPBACK_INDEX, true).unwrap();
+
+            let copier = std::thread::spawn(add_and_remove_copies);
+            while !copier.is_finished() {
+                assert!(!is_local());
+            }
+            copier.join().unwrap();
+
+            // No route may remain that would hide the real address.
+            Rtnl::open().unwrap().0.request(copy(libc::RTM_NEWADDR, REPLACE, IP)).unwrap();
+            assert!(is_local());
+        };
+        std::thread::spawn(in_own_network).join().unwrap();
+    }
 }

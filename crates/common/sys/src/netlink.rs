@@ -244,7 +244,7 @@ impl Socket {
         }
     }
 
-    /// Sends several messages as one batch (nftables transactions) and returns the first error among the answers
+    /// Sends several messages in one system call, as a transaction of nftables needs, and returns the first error among the answers
     /// to those that ask for an acknowledgement.
     pub fn batch(&mut self, messages: Vec<Message>) -> Result<()> {
         let mut bytes = Vec::new();
