@@ -482,6 +482,26 @@ fn reconnecting_to_corosync_is_bounded_and_leaves_no_zombies() {
     assert!(c.has_logged("nodo1", "Not reconnecting"), "{}", c.state());
 }
 
+/// Each connection to Corosync has a new thread that compresses the scheduler's inputs, which takes 4 MB.
+#[test]
+fn the_controller_returns_the_memory_of_finished_work() {
+    const IDLE_KB_MAX: u64 = 6_000;
+
+    let Some(c) = cluster_with_agent("memory", 1) else { return };
+    for round in 0..3 {
+        c.crash("nodo1", "corosync");
+        for stickiness in [round, round + 10] {
+            c.change("nodo1", &format!("pcs resource defaults update resource-stickiness={stickiness}"));
+        }
+    }
+
+    let anonymous_kb = |c: &Cluster| -> u64 {
+        let field = c.ok("nodo1", "awk '/^RssAnon/ {print $2}' /proc/$(pgrep -ox pacemaker-contr)/status");
+        field.trim().parse().unwrap()
+    };
+    c.until("the controller has returned its memory", |c| anonymous_kb(c) < IDLE_KB_MAX);
+}
+
 #[test]
 fn without_corosync_and_fencing_resources_stop_only_if_another_node_can_take_over() {
     let Some(c) = cluster_with_agent("alone", 2) else { return };

@@ -1,6 +1,18 @@
-//! Real-time scheduling and locked memory.
+//! Real-time scheduling, locked memory, and the release of freed memory.
 
 use crate::{Result, check};
+
+/// The most freed memory that each thread keeps for reuse, in bytes.
+const KEPT_BYTES_MAX: libc::c_int = 512 << 10;
+
+/// Makes the allocator return large freed blocks to the kernel. By default, glibc raises its thresholds to the largest block
+/// that the process has used, and each thread that has ever needed such a block then keeps its memory.
+pub fn release_large_blocks() {
+    for threshold in [libc::M_MMAP_THRESHOLD, libc::M_TRIM_THRESHOLD] {
+        // SAFETY: plain call. It fails only for a value beyond glibc's limit of 32 MiB.
+        unsafe { libc::mallopt(threshold, KEPT_BYTES_MAX) };
+    }
+}
 
 /// Locks memory (mlockall). Each page stays resident once touched, and the whole program is loaded immediately, so that a
 /// code path first taken in an emergency needs no disk access. Untouched parts of large buffers, such as the IPC rings, cost

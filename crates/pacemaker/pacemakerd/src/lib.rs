@@ -68,6 +68,8 @@ const COROSYNC_POLL: Duration = Duration::from_millis(20);
 pub fn run_controller(verbose: bool) -> i32 {
     // Process lists would otherwise show the name of the program's file.
     let _ = rustix::thread::set_name(c"pacemaker-contr");
+    sys::memory::release_large_blocks();
+
     let earlier = Beat::read(std::path::Path::new(heartbeat::FILE));
     let started = signals::Signals::new().map_err(std::io::Error::from).and_then(|signals| {
         let heartbeat = Heartbeat::start(std::path::Path::new(heartbeat::FILE))?;

@@ -33,8 +33,9 @@ pub fn file() -> PathBuf {
 
 /// A handle for appending entries.
 pub struct EventStore {
-    /// Dropping this ends the thread, so it must be the first field.
-    entries: SyncSender<Entry>,
+    /// Dropping this ends the thread, so it must be the first field. The entries are boxed because an empty queue
+    /// occupies the memory of all its slots.
+    entries: SyncSender<Box<Entry>>,
     _writer: Writer,
 }
 
@@ -61,15 +62,15 @@ impl EventStore {
 
     pub fn note(&self, entry: Entry) {
         // A full queue means that the disk has stalled for a long time; the entry is dropped.
-        let _ = self.entries.try_send(entry);
+        let _ = self.entries.try_send(Box::new(entry));
     }
 }
 
-fn write(directory: &Path, waiting: &Receiver<Entry>) {
+fn write(directory: &Path, waiting: &Receiver<Box<Entry>>) {
     let (mut file, mut last_failed) = (None, None);
     while let Ok(first) = waiting.recv() {
         let entries = std::iter::once(first).chain(waiting.try_iter().take(WAITING_MAX));
-        let lines = entries.map(|entry| completed(entry, &mut last_failed));
+        let lines = entries.map(|entry| completed(*entry, &mut last_failed));
         let text: String = lines.map(|entry| entry.to_line() + "\n").collect();
         store(directory, Path::new(OVERFLOW_DIRECTORY), &mut file, &text);
     }
