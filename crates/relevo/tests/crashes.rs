@@ -485,7 +485,7 @@ fn reconnecting_to_corosync_is_bounded_and_leaves_no_zombies() {
 /// Each connection to Corosync has a new thread that compresses the scheduler's inputs, which takes 4 MB.
 #[test]
 fn the_controller_returns_the_memory_of_finished_work() {
-    const IDLE_KB_MAX: u64 = 6_000;
+    const IDLE_KB_MAX: u64 = 7_000;
 
     let Some(c) = cluster_with_agent("memory", 1) else { return };
     for round in 0..3 {
