@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::common::{Cluster, cluster_with_own_agents};
+use crate::common::{Cluster, cluster, cluster_with_own_agents};
 
 /// Like the agents for SAP HANA, this one keeps its role in a transient attribute, and sets its score only when it starts.
 /// `/run/script.RESOURCE.ACTION` is run first if it exists.
@@ -572,4 +572,19 @@ fn an_upstream_dc_does_not_notice_a_crash_of_the_controller() {
     for node in NODES {
         assert_eq!(c.take(node, "calls"), [""; 0], "{}", c.state());
     }
+}
+
+#[test]
+fn a_wait_for_the_cluster_outlasts_the_loss_of_the_dc() {
+    let Some(c) = cluster("wait-dc", 2) else { return };
+    c.shorten_detection();
+    c.settle_on_all();
+    let dc = c.dc();
+    let other = if dc == "nodo1" { "nodo2" } else { "nodo1" };
+    c.change("nodo1", &format!("pcs constraint location CLUSTER_IP prefers {dc}.example.com"));
+
+    c.lab.cut(&dc).unwrap();
+    c.ok(other, "crm_resource --wait --timeout=120s");
+
+    assert!(c.has_address(other), "{}", c.state());
 }

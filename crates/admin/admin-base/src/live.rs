@@ -31,6 +31,8 @@ const IDLE_CHECKS: u32 = 30;
 const IDLE_CHECKS_WITH_FLUSH: u32 = 3;
 /// If a message takes longer than this, the ring is re-forming.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+/// The question to the DC is repeated after this time, because it is lost if the DC leaves before it answers.
+const PING_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The pause between two checks in a wait that began at `start`. It grows with the wait, so that on a slow node the checks do
 /// not take the processor from the agents that they wait for.
@@ -126,10 +128,15 @@ impl Store for LiveStore {
         let start = Instant::now();
         let deadline = limit_s.map(|s| start + Duration::from_secs(s));
         let mut controller = Controller::open("pcs", &Place::Live).map_err(unreadable)?;
+        controller.limit(PING_TIMEOUT);
         let mut echo = self.is_dc_relevo().then(Echo::open).flatten();
         let mut quiet = 0;
         loop {
-            let idle = controller.ping(None).map_err(unreadable)?.state == "S_IDLE";
+            let idle = match controller.ping(None) {
+                Ok(dc) => dc.state == "S_IDLE",
+                Err(Error::Timeout) => false,
+                Err(error) => return Err(unreadable(error)),
+            };
             quiet = if idle { quiet + 1 } else { 0 };
             if quiet >= if echo.is_some() { IDLE_CHECKS_WITH_FLUSH } else { IDLE_CHECKS } {
                 return Ok(());

@@ -314,12 +314,15 @@ impl Controller {
             return Err(Error::Denied);
         }
         let reference = request.root_element().attr("reference").unwrap_or_default();
+        let task = request.root_element().attr("crm_task");
+        // A late answer to an earlier ping describes an earlier state.
+        let needs_reference = task == Some("ping");
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             let event = self.connection.event(left)?.ok_or(Error::Timeout)?;
             let root = event.root_element();
             let fits = root.attr("reference").is_none_or(|r| r == reference || r.is_empty())
-                || root.attr("crm_task") == request.root_element().attr("crm_task")
+                || (root.attr("crm_task") == task && !needs_reference)
                 || root.attr("crm_task") == Some("lrm_invoke");
             if fits {
                 return Ok(event);
