@@ -8,7 +8,10 @@ use crate::{gate, lint, prerequisites, release, scripts, soak, twin};
 
 /// How many rings the simulator runs, with a proportional number of clusters.
 const DEFAULT_SEEDS: &str = "50";
-const CI_SEEDS: &str = "1000";
+const CI_SEEDS: &str = "200";
+
+/// The lab that needs the program of the newest release.
+const UPGRADE_LAB: &str = "relevo/upgrade";
 
 /// Runs the tests and prints a summary. Only `--install` changes anything outside the checkout.
 ///
@@ -71,24 +74,26 @@ fn without_labs(report: &mut Report, tier: Tier) {
         // First, so that it is ready when the upgrade test has its turn among the labs.
         report.step("newest release", build_newest_release);
         report.step("rustfmt and clippy", rust_linters);
+
+        // These use one processor each, so at the end of the run they would leave the others idle.
+        report.tests("examples", programs::run_examples);
+        report.step("script linters", lint::check);
+        report.step("advisories", crate::dependencies::advisories);
+        report.tests("packaged agents", scripts::agents);
     }
 
     let simulator = target().join("debug/cluster-sim").to_string_lossy().into_owned();
     let seeds = if tier == Tier::Ci { CI_SEEDS } else { DEFAULT_SEEDS };
     report.step("simulator", || in_background(&[&simulator, "--seeds", seeds]));
     report.tests("tests", || programs::run(alone, processors(), tier));
-
-    if tier == Tier::Ci {
-        report.tests("examples", programs::run_examples);
-        report.step("script linters", lint::check);
-        report.step("advisories", crate::dependencies::advisories);
-        report.tests("packaged agents", scripts::agents);
-    }
 }
 
 /// The steps that mostly wait.
 fn with_labs(report: &mut Report, mut labs: Vec<Program>, tier: Tier) {
     labs.retain(|program| tier.has_lab(&program.name));
+
+    // This lab comes last, because it would otherwise spend its time limit waiting for the build of that release.
+    let upgrade: Vec<Program> = labs.extract_if(.., |program| program.name == UPGRADE_LAB).collect();
     if !labs.is_empty() {
         report.tests("labs", || programs::run(labs, labs_at_a_time(), tier));
     }
@@ -97,6 +102,7 @@ fn with_labs(report: &mut Report, mut labs: Vec<Program>, tier: Tier) {
         report.beside(
             |report| {
                 report.step("twin", twin::check);
+                report.tests("upgrade", || programs::run(upgrade, labs_at_a_time(), tier));
             },
             |report| {
                 report.step("soak", soak::check_short);

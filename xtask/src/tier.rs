@@ -13,10 +13,15 @@ pub const DEFAULT_LABS: &[&str] = &[
     "relevo/vip",
 ];
 
-/// Long matrices for the release gate. Shorter tests in `relevo/ring`, `relevo/knet`, `relevo/remote` and `relevo/upgrade`
-/// cover the same capabilities.
-pub const GATE_LABS: &[&str] =
-    &["corosync/knet", "corosync/hostile", "relevo/remote_suite", "relevo/older_releases"];
+/// Long matrices for the release gate. Shorter tests in `relevo/ring`, `relevo/knet`, `relevo/remote`, `relevo/upgrade`
+/// and `relevo/web_actions` cover the same capabilities.
+pub const GATE_LABS: &[&str] = &[
+    "corosync/knet",
+    "corosync/hostile",
+    "relevo/remote_suite",
+    "relevo/older_releases",
+    "relevo/web_every_action",
+];
 
 /// The tests that take long, and so run only in CI: a program, and parts of the names of its tests.
 const LONG_TESTS: &[(&str, &[&str])] = &[

@@ -47,6 +47,7 @@ mod unusable_files;
 mod upgrade;
 mod vip;
 mod web_actions;
+mod web_every_action;
 mod web_operations;
 mod web_previews;
 mod web_ui;

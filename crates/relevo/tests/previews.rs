@@ -8,7 +8,8 @@ use crate::common::dice::Dice;
 use crate::common::{Cluster, WAIT_TIMEOUT, cluster, ssh};
 use crate::web_previews::{Session, finished_actions, sessions};
 
-const COMMANDS: usize = 200;
+/// The number of commands, unless `RELEVO_COMMANDS` overrides it, as the release gate does.
+const COMMANDS: usize = 50;
 /// A rolling run takes as long as twenty other commands, so one is due only this often.
 const ROLLING_PERIOD: usize = 100;
 const NODES: [&str; 3] = ["nodo1.example.com", "nodo2.example.com", "nodo3.example.com"];
@@ -318,7 +319,7 @@ impl Run<'_> {
     }
 }
 
-fn previews_hold(seed: u64) {
+fn previews_hold(seed: u64, commands: usize) {
     let Some(c) = ssh::has_server().then(|| cluster("previews", 3)).flatten() else { return };
     ssh::trust_first_node(&c, 3);
     for line in SETUP {
@@ -336,7 +337,7 @@ fn previews_hold(seed: u64) {
     let mut withdrawn = Withdrawn::default();
     let mut runs = 0;
 
-    for round in 0..COMMANDS {
+    for round in 0..commands {
         println!("seed {seed}, command {round}");
         let (resource, node) = (withdrawn.resource, withdrawn.node);
         if runs < round.div_ceil(ROLLING_PERIOD) {
@@ -357,15 +358,16 @@ fn previews_hold(seed: u64) {
     let Run { doubtful, effective, mistaken, rolled, .. } = run;
     println!("{effective} commands had an effect, and {doubtful} previews were in doubt");
     assert_eq!(mistaken, 0, "these previews are marked MISTAKEN above");
-    assert!(doubtful * 10 <= COMMANDS && effective * 2 >= COMMANDS);
+    assert!(doubtful * 10 <= commands && effective * 2 >= commands);
     assert_eq!(rolled, runs, "a rolling run was refused");
 }
 
 #[test]
 fn each_preview_is_what_happens_and_an_undo_restores_the_configuration() {
     let seeds = std::env::var("RELEVO_SEEDS").map_or(1, |count| count.parse().unwrap());
+    let commands = std::env::var("RELEVO_COMMANDS").map_or(COMMANDS, |count| count.parse().unwrap());
     for seed in 1..=seeds {
-        previews_hold(seed);
+        previews_hold(seed, commands);
     }
 }
 

@@ -39,6 +39,9 @@ const ORACLE_SEEDS: u64 = 250;
 /// The simulated clusters whose faults overlap with slow actions.
 const OVERLAP_SEEDS: u64 = 1_000;
 
+/// The random commands whose previews are compared with what a cluster then does.
+const PREVIEWED_COMMANDS: &str = "200";
+
 /// Where the soak stores the plans that have failed. Each file is a part.
 const FAILED_PLANS: &str = "tests/failed-plans";
 
@@ -170,15 +173,25 @@ fn of_virtual_machines(repository: &Path) -> Result<Vec<Part>, String> {
 
 fn of_source_with_labs() -> Vec<Part> {
     const RING: Inputs = Inputs::once(&["crates/corosync/corosync/tests"]);
+    const PREVIEWS: Inputs = Inputs::once(&["crates/relevo/tests/previews.rs"]);
+    const WEB: Inputs = Inputs {
+        product: &["crates/admin/web"],
+        tests: &["crates/relevo/tests/browser", "crates/relevo/tests/web_every_action.rs"],
+    };
+
+    let mut previews = xtask("labs relevo/previews");
+    previews.env("RELEVO_COMMANDS", PREVIEWED_COMMANDS);
 
     [
-        ("source/ci", 90, Inputs::EVERYTHING, "test --ci"),
-        ("source/knet", 40, RING, "labs corosync/knet"),
-        ("source/hostile", 40, RING, "labs corosync/hostile"),
-        ("source/starve", 20, RING, "starve --seconds 20"),
+        ("source/ci", 90, Inputs::EVERYTHING, xtask("test --ci")),
+        ("source/knet", 40, RING, xtask("labs corosync/knet")),
+        ("source/hostile", 40, RING, xtask("labs corosync/hostile")),
+        ("source/starve", 20, RING, xtask("starve --seconds 20")),
+        ("source/previews", 40, PREVIEWS, previews),
+        ("source/web", 40, WEB, xtask("labs relevo/web_every_action")),
     ]
-    .map(|(name, limit_minutes, inputs, arguments)| {
-        Part::new(name, limit_minutes, Load::Alone, inputs, xtask(arguments)).with_group_lock()
+    .map(|(name, limit_minutes, inputs, command)| {
+        Part::new(name, limit_minutes, Load::Alone, inputs, command).with_group_lock()
     })
     .into()
 }
@@ -187,7 +200,7 @@ fn of_simulator() -> Vec<Part> {
     let range = |seed| [seed, seed + 1].map(|bound: u64| (bound * OVERLAP_SEEDS).to_string()).into();
     vec![
         in_background("source/seeds", 60, SIMULATOR, &xtask("sim --seeds 5000")),
-        in_background("source/search", 120, SIMULATOR, &xtask("sim search full")),
+        in_background("source/search", 120, SIMULATOR, &xtask("sim search quick full")),
         in_background("source/histories", 30, SIMULATOR, &xtask("sim histories 0 12")),
         in_background("source/overlaps", 60, SIMULATOR, &xtask("sim overlaps all")).with_seed(range),
     ]

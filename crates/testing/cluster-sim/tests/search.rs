@@ -1,26 +1,18 @@
-//! Every sequence within the quick bounds, and some long histories. `cargo xtask test --full` has larger bounds.
+//! Every sequence within the quick bounds, and some long histories. `cargo xtask test --full` adds a third node and larger
+//! bounds.
 
 use cluster_sim::{Extra, Setup, Space};
 
 const HISTORIES: u64 = 3;
 
-fn search(nodes: u32) {
+#[test]
+fn every_order_of_events_is_safe_on_two_nodes() {
     let mut failures = Vec::new();
     for space in Space::QUICK {
-        let report = cluster_sim::search(space, nodes, |failure| failures.push(failure)).unwrap();
+        let report = cluster_sim::search(space, 2, |failure| failures.push(failure)).unwrap();
         assert!(report.fencings > 0, "no node was fenced in {}", space.name);
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
-}
-
-#[test]
-fn every_order_of_events_is_safe_on_two_nodes() {
-    search(2);
-}
-
-#[test]
-fn every_order_of_events_is_safe_on_three_nodes() {
-    search(3);
 }
 
 fn run(extra: Option<Extra>, steps: &str) -> String {

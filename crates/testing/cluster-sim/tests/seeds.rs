@@ -1,4 +1,4 @@
-//! Some seeds; CI runs a thousand. `SIM_SEEDS=from..to` chooses others; a failure
+//! Some seeds; CI runs more. `SIM_SEEDS=from..to` chooses others; a failure
 //! prints the seed that replays it.
 
 use std::time::Duration;

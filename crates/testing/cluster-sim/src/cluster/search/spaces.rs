@@ -45,7 +45,7 @@ const fn space(name: &'static str, groups: &'static [&'static [Event]]) -> Space
 }
 
 impl Space {
-    /// The spaces that every test run searches.
+    /// The spaces that CI searches on two nodes.
     pub const QUICK: &[Space] = &[
         Space { rounds: 3, is_dc_only: true, ..space("dc-changes", &[&[Hang, Fence]]) },
         Space { pauses: &[Soon, Settled], ..space("newer-copy", &[&[Hang], &[Stop], &[ReturnNewer]]) },
