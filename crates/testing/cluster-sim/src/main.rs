@@ -148,6 +148,13 @@ fn search(names: &[&str]) -> ExitCode {
         if report.failures > 0 {
             return Err(summary);
         }
+
+        // Each quick space has faults that require fencing, so a search without any has tested nothing.
+        let is_quick = Space::QUICK.iter().any(|quick| quick.name == space.name);
+        if is_quick && report.fencings == 0 {
+            return Err(format!("no node was fenced in {summary}"));
+        }
+
         println!("{summary}");
         Ok(())
     };
