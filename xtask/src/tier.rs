@@ -14,7 +14,7 @@ pub const DEFAULT_LABS: &[&str] = &[
 ];
 
 /// Long matrices for the release gate. Shorter tests in `relevo/ring`, `relevo/knet`, `relevo/remote`, `relevo/upgrade`
-/// and `relevo/web_actions` cover the same capabilities.
+/// and `relevo/web_actions` cover their main cases.
 pub const GATE_LABS: &[&str] = &[
     "corosync/knet",
     "corosync/hostile",

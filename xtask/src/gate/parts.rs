@@ -176,7 +176,11 @@ fn of_source_with_labs() -> Vec<Part> {
     const PREVIEWS: Inputs = Inputs::once(&["crates/relevo/tests/previews.rs"]);
     const WEB: Inputs = Inputs {
         product: &["crates/admin/web"],
-        tests: &["crates/relevo/tests/browser", "crates/relevo/tests/web_every_action.rs"],
+        tests: &[
+            "crates/relevo/tests/browser",
+            "crates/relevo/tests/web_actions.rs",
+            "crates/relevo/tests/web_every_action.rs",
+        ],
     };
 
     let mut previews = xtask("labs relevo/previews");
