@@ -2,15 +2,15 @@
 
 use crate::{Result, check};
 
-/// The most freed memory that each thread keeps for reuse, in bytes.
-const KEPT_BYTES_MAX: libc::c_int = 512 << 10;
+/// The size from which a block, or the free end of a heap, goes back to the kernel.
+const RELEASE_THRESHOLD_BYTES: libc::c_int = 512 << 10;
 
 /// Makes the allocator return large freed blocks to the kernel. By default, glibc raises its thresholds to the largest block
 /// that the process has used, and each thread that has ever needed such a block then keeps its memory.
 pub fn release_large_blocks() {
     for threshold in [libc::M_MMAP_THRESHOLD, libc::M_TRIM_THRESHOLD] {
         // SAFETY: plain call. It fails only for a value beyond glibc's limit of 32 MiB.
-        unsafe { libc::mallopt(threshold, KEPT_BYTES_MAX) };
+        unsafe { libc::mallopt(threshold, RELEASE_THRESHOLD_BYTES) };
     }
 }
 
