@@ -15,7 +15,7 @@ from live.lab import LabError
 from .cluster import Cluster
 from .configuration import FENCING_DELAY_S, VIP, Setup, Topology, address
 from .faults import KINDS
-from .judge import STABLE_S, Judge, Outcome, Verdict
+from .judge import STABLE_S, START_TIMEOUT_S, Judge, Outcome, Verdict
 from .plan import Plan, Step
 
 PORT = 7000
@@ -114,7 +114,7 @@ def ask(connection: socket.socket) -> str | None:
 class VipJudge(Judge):
     def await_start(self) -> Outcome:
         outcome = Outcome()
-        self._await_address(outcome)
+        self._await_address(outcome, START_TIMEOUT_S)
         self._first_sizes = self._sizes()
         self._judge_logs(outcome)
         return outcome
@@ -144,7 +144,7 @@ class VipJudge(Judge):
                 time.sleep(REPORTED_S)
                 self._apply(plan, roles, outcome)
                 self._cluster.ledger.note("faults ended")
-                self._await_address(outcome)
+                self._await_address(outcome, self._patience_s)
 
                 if not outcome.verdicts:
                     has_stayed = self._roles()["app"] == roles["app"] and self._cluster.lab.init(roles["app"]) == boot
@@ -173,7 +173,7 @@ class VipJudge(Judge):
         other = [node for node in nodes if node != holder][-1]
         return super()._roles() | {"app": holder, "primary": holder, "idle": other}
 
-    def _await_address(self, outcome: Outcome) -> None:
+    def _await_address(self, outcome: Outcome, timeout_s: float) -> None:
         cluster = self._cluster
         nodes = cluster.setup.nodes
 
@@ -187,6 +187,6 @@ class VipJudge(Judge):
                     return f"{node} shows: {' '.join(listing.split())}"
             return cluster.lab.unrest(nodes)
 
-        complaint, waited_s = self._await(defect, [], STABLE_S, self._patience_s)
+        complaint, waited_s = self._await(defect, [], STABLE_S, timeout_s)
         outcome.recovery_s += waited_s
         outcome.add(Verdict.DEGRADED if len(cluster.holders("vip")) == 1 else Verdict.OUTAGE, complaint)
