@@ -91,7 +91,7 @@ enum Damage {
 /// What is wrong with a primitive.
 struct Troubles {
     primitive: ResourceIdx,
-    /// The nodes on which it is active, and which cannot be asked to stop it.
+    /// The nodes on which it is active or a migration has left it, and which cannot be asked to stop it.
     stranded_on: Vec<NodeIdx>,
     /// The failures that no fencing of a lost node is going to repair.
     failures: Vec<(Policy, Failure)>,
@@ -107,7 +107,8 @@ impl Troubles {
                 && !state.node_state(*node).online
                 && (state.config.options.fencing_enabled || is_guest(*node))
         };
-        let stranded_on: Vec<_> = own.active_on.iter().copied().filter(is_stranded).collect();
+        let remnants = own.remnants.iter().filter(|node| state.node(**node).is_cluster_node());
+        let stranded_on: Vec<_> = own.active_on.iter().chain(remnants).copied().filter(is_stranded).collect();
 
         let is_lost = |node| match state.node_state(node).suspicions.decisive() {
             // A connection may have failed because of its faulty host, so its remote node is fenced only if no other host reaches it.

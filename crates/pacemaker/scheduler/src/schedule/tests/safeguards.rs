@@ -76,6 +76,39 @@ fn a_blocked_dependent_keeps_what_a_migration_has_left() {
 }
 
 #[test]
+fn a_node_that_is_down_is_fenced_for_what_a_migration_has_left() {
+    let shut_down = |cib: &mut Document, node| {
+        for (name, value) in
+            [("in_ccm", "false"), ("crmd", "offline"), ("join", "down"), ("expected", "down")]
+        {
+            cib.set_attr(element(cib, "node_state", node), name, value);
+        }
+    };
+
+    for (meta, is_fenced) in [("", true), ("is-managed=false", false)] {
+        let example = || {
+            Example { options: FENCING, ..Example::default() }
+                .primitive("vm", &format!("allow-migrate=true {meta}"))
+                .primitive("web", "")
+                .recorded("vm", 1, "start=0@1 migrate_to=0@2")
+        };
+
+        let arrived = edited(&example().recorded("vm", 2, "migrate_from=0@3"), |cib| shut_down(cib, "n1"));
+        assert_eq!(has(&arrived, "stonith 'reboot' n1"), is_fenced);
+
+        let interrupted = edited(&example(), |cib| {
+            let departure = element(cib, "lrm_rsc_op", "vm_migrate_to_0");
+            cib.set_attr(departure, "op-status", "-1");
+            cib.set_attr(departure, "rc-code", "193");
+            cib.set_attr(element(cib, "node_state", "n1"), "in_ccm", "false");
+            shut_down(cib, "n2");
+        });
+        assert!(has(&interrupted, "stonith 'reboot' n1"));
+        assert_eq!(has(&interrupted, "stonith 'reboot' n2"), is_fenced);
+    }
+}
+
+#[test]
 fn an_instance_in_the_other_partition_keeps_no_prerequisite_running_without_quorum() {
     let example = Example { options: FENCING, has_lost_n2: true, ..Example::default() }
         .primitive("db", "")
