@@ -14,6 +14,8 @@ from .stacks import ADDRESS, CHECK
 
 # The last release whose playbook has run `relevo vip add`.
 COMMAND_RELEASE = "a014f016"
+# That release lacks the lab's barrier.
+FORMER_BARRIER = "relevo crm_resource --wait --timeout=10"
 OTHER_ADDRESS = f"{NETWORK}.20"
 SECRET = "hush-hush"
 OPTIONS = ["--check", CHECK]
@@ -133,13 +135,13 @@ def build_with_former_playbook(site: Site) -> None:
 
     output(hosts[0], f"relevo vip add {OTHER_ADDRESS} --id other --check tcp://localhost:80 --yes")
     # If each node held an address, one of them would move twice.
-    output(hosts[0], f"relevo vip move other {await_cluster(hosts).name}")
+    output(hosts[0], f"relevo vip move other {await_cluster(hosts, barrier=FORMER_BARRIER).name}")
     output(hosts[1], "grep relevo-vip /root/.ssh/authorized_keys")
 
 
 def conversion(site: Site) -> None:
     hosts = named(site)
-    holder = await_cluster(hosts)
+    holder = await_cluster(hosts, barrier=FORMER_BARRIER)
     identity = "relevo crm_node -l; sha256sum /etc/corosync/authkey"
     before = output(holder, identity)
 

@@ -17,6 +17,7 @@ FILE = "/etc/relevo/relevo.toml"
 KEY = "/etc/relevo/key"
 # A planned move takes a fraction of this. A failover after the loss of a node takes longer.
 MOVE_S = 2.5
+BARRIER = "relevo lab settle --local --seconds 10"
 
 
 def output(host: Host, line: str) -> str:
@@ -43,11 +44,11 @@ def holders(site: Site, address: str = ADDRESS) -> list[Host]:
     return [host for host in site.running() if host.has(address)]
 
 
-def await_cluster(hosts: list[Host], address: str = ADDRESS) -> Host:
+def await_cluster(hosts: list[Host], address: str = ADDRESS, barrier: str = BARRIER) -> Host:
     """Waits until each host sees all as healthy, and one of them has the address. Returns that one."""
 
     def sees_all(host: Host) -> bool:
-        result = host.execute("relevo lab settle --local --seconds 10 >&2 && relevo vip --json")
+        result = host.execute(f"{barrier} >&2 && relevo vip --json")
         virtual_ips = json.loads(result.stdout)["virtual_ips"] if result.returncode == 0 else []
         healthy = [[node["name"] for node in vip["nodes"] if not node["problems"]] for vip in virtual_ips]
         return bool(healthy) and all(sorted(names) == [one.name for one in hosts] for names in healthy)
