@@ -134,6 +134,18 @@ impl Attrd {
         }
     }
 
+    /// Forgets the values of a node on request.
+    pub(super) fn purge_node(&mut self, context: &Context<'_>, node: &str) {
+        let had_values = !self.table.entries(|name| name.eq_ignore_ascii_case(node)).is_empty();
+        self.table.remove_node(node);
+
+        // The host of the connection deletes them from the CIB too, but through another group. If that deletion has
+        // overtaken the request, the writer has restored them, and a shutdown request would keep the node stopped.
+        if had_values && context.controller.is_dc() && context.is_remote_node(node) {
+            erase_attributes(&mut self.effects, context.name, node);
+        }
+    }
+
     fn drop_node(&mut self, context: &Context<'_>, node: &str) {
         if self.table.entries(|name| name.eq_ignore_ascii_case(node)).is_empty() {
             return;

@@ -206,7 +206,7 @@ impl Attrd {
         match root.attr("task").unwrap_or("") {
             "peer-remove" => {
                 if let Some(node) = context.node_to_remove(root) {
-                    self.table.remove_node(&node);
+                    self.purge_node(context, &node);
                 }
             }
             "clear-failure" => {

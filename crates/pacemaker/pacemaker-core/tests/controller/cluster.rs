@@ -298,7 +298,7 @@ impl Cluster {
         self.pacemakers.insert(node, pacemaker);
     }
 
-    fn send(&mut self, node: NodeId, group: Group, to: Option<&str>, text: &str) {
+    pub fn send(&mut self, node: NodeId, group: Group, to: Option<&str>, text: &str) {
         if (self.loses)(node, text) {
             return;
         }

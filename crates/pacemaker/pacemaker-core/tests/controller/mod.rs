@@ -7,6 +7,7 @@ mod evidence;
 mod mixed;
 mod options;
 mod quorum;
+mod remote_attributes;
 mod resources;
 mod restored_attributes;
 
