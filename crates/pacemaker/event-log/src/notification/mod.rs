@@ -127,6 +127,12 @@ impl Target {
         alerts.into_iter().flat_map(Element::children).filter_map(Target::read).collect()
     }
 
+    /// The least severity for which the target gets an alert.
+    #[must_use]
+    pub fn least_severity(&self) -> Severity {
+        if self.options.is_critical_only { Severity::Critical } else { Severity::Warning }
+    }
+
     /// A missing parameter is read as empty, so that the delivery fails and says so.
     fn read(alert: Element<'_>) -> Option<Target> {
         alert

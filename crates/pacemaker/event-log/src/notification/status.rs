@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Target;
 use crate::diagnosis::Block;
 use crate::incident::table::Row;
-use crate::incident::{Severity, Unserved};
+use crate::incident::Unserved;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -32,7 +32,7 @@ pub(super) enum Difference {
 impl Status {
     #[must_use]
     pub fn of<'a>(rows: impl IntoIterator<Item = &'a Row>, target: &Target) -> Status {
-        let least = if target.options.is_critical_only { Severity::Critical } else { Severity::Warning };
+        let least = target.least_severity();
         let mut open = Vec::from_iter(rows.into_iter().filter(|row| row.incident.severity() >= least));
         open.sort_by_cached_key(|row| Reverse((row.incident.severity(), row.sequence)));
 

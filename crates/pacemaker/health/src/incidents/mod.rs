@@ -14,6 +14,7 @@ mod silences;
 mod splits;
 #[cfg(test)]
 mod tests;
+mod unrecorded;
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -29,6 +30,7 @@ use outages::{Checkpoint, Outages};
 use serde::{Deserialize, Serialize};
 use silences::Silences;
 use splits::{cut_off, dismissed, standing};
+use unrecorded::Unrecorded;
 
 use crate::keys::Key;
 use crate::{Facts, Health, Origin};
@@ -177,6 +179,7 @@ pub struct Incidents {
     gap: Option<Interval>,
     /// See [`Stored::was_interrupted`]; until this node has reported it, or has joined another DC.
     was_interrupted: bool,
+    unrecorded: Unrecorded,
     booted_ms: u64,
     comparison_ms: u64,
     has_changed: bool,
@@ -186,6 +189,11 @@ pub struct Incidents {
 impl Incidents {
     #[must_use]
     pub fn new(now: Now, node: String, seed: String, stored: Stored) -> Incidents {
+        let unrecorded = if stored.was_interrupted {
+            Unrecorded::new(&stored.table, &node)
+        } else {
+            Unrecorded::default()
+        };
         let mut incidents = Incidents {
             roles: Roles { peers: [node.clone()].into(), ..Roles::default() },
             node,
@@ -206,6 +214,7 @@ impl Incidents {
             unreached: BTreeSet::new(),
             gap: None,
             was_interrupted: stored.was_interrupted,
+            unrecorded,
             booted_ms: now.monotonic_ms + BOOT_MS,
             comparison_ms: now.monotonic_ms + COMPARISON_MS,
             has_changed: true,
@@ -495,6 +504,7 @@ impl Incidents {
             self.booted_ms = 0;
             self.events.retain(|entry| now.wall_ms.saturating_sub(entry.at_ms) < EVENT_AGE_MAX_MS);
         }
+        self.record_lost_deliveries();
         self.deliver();
         self.note_rate_limits();
     }
@@ -720,6 +730,13 @@ impl Incidents {
             let entry = Entry::new(self.now.wall_ms, Event::Health(report));
             self.outputs.push_back(Output::Announce(Box::new(entry)));
         }
+    }
+
+    fn record_lost_deliveries(&mut self) {
+        let targets: Vec<&Target> = self.recipients.iter().map(|it| &it.target).collect();
+        let rows = self.unrecorded.assume_sent(&mut self.table, &targets);
+        self.has_changed |= !rows.is_empty();
+        self.send_rows(&rows);
     }
 
     fn deliver(&mut self) {

@@ -101,3 +101,39 @@ fn a_late_alert_from_one_side_of_a_split_is_recorded_and_so_gets_its_end() {
         assert_eq!(dc.run(&pair(HEALTHY), 20), [Info]);
     }
 }
+
+/// The stored table of a node whose incident has opened, but has no record of a delivery yet.
+fn before_the_alert(dc: &mut Dc, cib: &str) -> Stored {
+    dc.note(loss());
+    assert_eq!(dc.run(cib, 1), []);
+    let stored = dc.incidents.poll_stored().unwrap();
+    assert!(stored.table.rows[0].incident.is_open());
+    stored
+}
+
+#[test]
+fn an_alert_whose_record_was_lost_with_the_power_gets_its_end() {
+    for (was_interrupted, expected) in [(true, &[Info][..]), (false, &[])] {
+        let mut dc = Dc::new(Options::default());
+        let stored = before_the_alert(&mut dc, &without_quorum());
+        let mut ended = dismissed(&stored.table.rows[0], dc.now.wall_ms);
+        ended.revision.0 += 1;
+
+        dc.start(Stored { was_interrupted, ..stored });
+        dc.incidents.handle_update(dc.now, "n2", Update { rows: vec![ended.clone()], ..Update::default() });
+
+        assert_eq!(dc.wait(30), expected);
+        assert!(dc.sent.iter().all(|due| due.row.incident.id == ended.incident.id));
+    }
+}
+
+#[test]
+fn an_alert_that_may_not_have_arrived_is_sent_while_its_incident_is_open() {
+    let mut dc = Dc::new(Options { is_critical_only: true, ..Options::default() });
+    let stored = before_the_alert(&mut dc, &down());
+
+    dc.start(Stored { was_interrupted: true, ..stored });
+
+    assert_eq!(dc.run(&down(), 30), [Critical]);
+    assert_eq!(dc.run(&pair(HEALTHY), 30), [Info]);
+}
