@@ -67,7 +67,7 @@ impl Node {
         let left = old.iter().copied().filter(|id| !members.contains(id)).collect();
         let joined = members.iter().copied().filter(|id| !old.contains(id)).collect();
         // In every second ring the states of all services are sent at once.
-        let only_relevo_peers = self.ring.seq / 4 % 2 == 0;
+        let only_relevo_peers = (self.ring.seq / 4).is_multiple_of(2);
         for configuration in [
             Configuration {
                 transitional: true,

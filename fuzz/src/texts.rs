@@ -59,7 +59,7 @@ pub fn events(data: &[u8]) {
     let Some(text) = text(data) else { return };
     let entries = event_log::in_order(text.lines().filter_map(event_log::Entry::read).collect());
     for row in event_log::incident::legacy::import(&entries, true).rows {
-        assert!(!row.incident.headline(0).contains('\n'));
+        assert!(!wording::Account(&row.incident).headline(0).contains('\n'));
     }
 }
 

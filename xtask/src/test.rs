@@ -128,6 +128,22 @@ fn rust_linters() -> Result<(), String> {
             &[&["cargo", "clippy", "--workspace", "--quiet"], targets, &["--", "-D", "warnings"]].concat(),
         )?;
     }
+
+    // The fuzzer is a workspace of its own, and nothing else compiles it before the gate.
+    let fuzzer = "--manifest-path=fuzz/Cargo.toml";
+    let shared_target = format!("--target-dir={}", target().display());
+    in_background(&[
+        "cargo",
+        "clippy",
+        fuzzer,
+        &shared_target,
+        "--no-default-features",
+        "--quiet",
+        "--",
+        "-D",
+        "warnings",
+    ])?;
+    in_background(&["cargo", "fmt", fuzzer, "--check"])?;
     format
 }
 
