@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Target;
 use crate::diagnosis::Block;
-use crate::incident::table::Row;
 use crate::incident::Unserved;
+use crate::incident::table::Row;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
