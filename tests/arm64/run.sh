@@ -44,7 +44,7 @@ unit() {
     ((${#crates[@]} > 0)) || crates=("${ARCHITECTURE_DEPENDENT[@]}")
 
     # This runner only prints the directory and the path of each test program, so that one boot serves all of them.
-    cross cargo test --locked --target $TRIPLE --lib "${crates[@]/#/--package=}" \
+    cross cargo test --locked --ignore-rust-version --target $TRIPLE --lib "${crates[@]/#/--package=}" \
         --config "target.$TRIPLE.linker = 'aarch64-linux-gnu-gcc'" \
         --config "target.$TRIPLE.runner = ['sh', '-c', 'pwd; realpath \"\$0\"']" >"$job/programs"
     with_hosts unit.sh "$checkout"

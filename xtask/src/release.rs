@@ -122,6 +122,8 @@ fn portable_program(architecture: Architecture) -> Result<PathBuf, String> {
             "cargo-zigbuild",
             "rustc",
             "--locked",
+            // The build of xtask has checked the toolchain. Only tests/arm64 gives this step an older compiler.
+            "--ignore-rust-version",
             "--profile",
             PROFILE,
             "--package=relevo",
